@@ -11,6 +11,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.HaproxyProcess;
@@ -142,7 +143,9 @@ class HaproxyConnectionTest extends HaproxyFixture {
     await(() -> stopped.link().tables() == null);
     stopped.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpt0 7");
     TableView state =
-        lastKnown ? ClockAdjustedTableView.ofLastKnown(cluster::table, () -> 0) : cluster.table();
+        lastKnown
+            ? ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, () -> 0)
+            : cluster.table();
 
     new Balancer(stopped.haproxy)
         .write(WriteOrder.ofOperatorRequest(state, Set.of(), WriteOrder.Fence.NONE));

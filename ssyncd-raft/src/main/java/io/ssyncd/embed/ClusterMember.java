@@ -11,11 +11,12 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.AtomixLog;
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -32,8 +33,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -71,7 +70,7 @@ public final class ClusterMember implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(ClusterMember.class);
 
   /** The resolution of timeouts, expiry and leadership notifications. */
-  private static final long TICK_MS = 50;
+  private static final Duration TICK = Duration.ofMillis(50);
 
   /** Other members announce their formats only about twice a second. */
   private static final int TICKS_PER_FORMAT_CHECK = 10;
@@ -88,6 +87,9 @@ public final class ClusterMember implements AutoCloseable {
 
   private static final Duration MAX_LEASE_TTL = Duration.ofDays(365);
 
+  /** The same as that of {@link #node}. */
+  private final MemberRuntime runtime = MemberRuntime.system();
+
   final AtomixLog raft;
   final MapClient client;
   private final String name;
@@ -101,8 +103,7 @@ public final class ClusterMember implements AutoCloseable {
   /** A stopped log reports term 0. */
   private final AtomicLong highestTerm = new AtomicLong();
 
-  private final ScheduledExecutorService timer =
-      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("ssyncd-map-timer"));
+  private final NodeLoop timer = runtime.newLoop("ssyncd-map-timer");
 
   /** Also guards {@link #announced}. */
   private final List<ListenerQueue<Leadership>> leadershipListeners = new ArrayList<>();
@@ -118,9 +119,13 @@ public final class ClusterMember implements AutoCloseable {
     this.raft = raft;
     this.client =
         new MapClient(
-            raft, new MapLimits(builder.maxEntries, builder.maxBytes), builder.timeout, timer);
-    this.leases = new LeaseClient(client, builder.timeout);
-    this.jobs = new ExclusiveJobs(leases);
+            runtime,
+            raft,
+            new MapLimits(builder.maxEntries, builder.maxBytes),
+            builder.timeout,
+            timer);
+    this.leases = new LeaseClient(runtime, client, builder.timeout);
+    this.jobs = new ExclusiveJobs(runtime, leases);
     this.requestTimeout = builder.timeout;
 
     this.node = new SyncNode(config, raft, builder.endpoints, List.of(client.service));
@@ -151,8 +156,7 @@ public final class ClusterMember implements AutoCloseable {
                   jobs.close();
                   client.pipeline.close("the member has halted: " + why);
                 });
-    var unusedTimer =
-        timer.scheduleWithFixedDelay(this::tick, TICK_MS, TICK_MS, TimeUnit.MILLISECONDS);
+    timer.scheduleRepeating(TICK, this::tick);
     client.refreshReplicaState();
     if (raft.replicaState() == ReplicaState.INCOMPLETE) {
       catchUpIfClusterIsRunning();
@@ -185,11 +189,11 @@ public final class ClusterMember implements AutoCloseable {
       if (status.quorum()) {
         jobs.tick();
       }
-      client.pipeline.tick(client.service.state().hasExpiredEntries());
+      client.pipeline.tick(client.service.state().hasExpiredEntries(runtime.hostClock()));
       client.refreshReplicaState();
       announceLeadership();
       if (finished) {
-        timer.shutdown();
+        timer.close();
       }
     } catch (RuntimeException e) {
       log.error("The periodic check of pending map requests failed and will be repeated.", e);
@@ -286,16 +290,16 @@ public final class ClusterMember implements AutoCloseable {
    * @throws ClusterUnavailableException after the timeout, or if the member is closed or has halted
    */
   public String awaitLeader(Duration timeout) throws InterruptedException {
-    long deadline = System.nanoTime() + TimeUnit.NANOSECONDS.convert(timeout);
+    long deadline = runtime.nanoTime() + TimeUnit.NANOSECONDS.convert(timeout);
     do {
       Optional<String> leader = leadership().leader();
       if (leader.isPresent()
-          && catchUp(deadline - System.nanoTime())
+          && catchUp(deadline - runtime.nanoTime())
           && leader.equals(leadership().leader())) {
         return leader.get();
       }
-      TimeUnit.MILLISECONDS.sleep(TICK_MS);
-    } while (System.nanoTime() - deadline < 0 && client.pipeline.closeReason().isEmpty());
+      runtime.sleep(TICK);
+    } while (runtime.nanoTime() - deadline < 0 && client.pipeline.closeReason().isEmpty());
     String cause =
         raft.status().quorum()
             ? "it did not catch up with the leader within " + timeout.toMillis() + " ms"
@@ -310,7 +314,7 @@ public final class ClusterMember implements AutoCloseable {
 
   private boolean catchUp(long timeoutNanos) throws InterruptedException {
     try {
-      var unused = client.read(MapCommand.BARRIER).get(timeoutNanos, TimeUnit.NANOSECONDS);
+      var unused = runtime.await(client.read(MapCommand.BARRIER), Duration.ofNanos(timeoutNanos));
       // A new cluster commits its member list shortly after the election. Until then, an edited
       // list could replace it.
       return !AtomixLog.knownMembers(logDirectory).isEmpty();
@@ -377,7 +381,7 @@ public final class ClusterMember implements AutoCloseable {
   public CompletableFuture<Void> backup(Path file) {
     Path target = file.toAbsolutePath();
     return CompletableFuture.runAsync(
-        () -> MemberBackup.write(node, raft, target), client.callbackThreads);
+        () -> MemberBackup.write(runtime, node, raft, target), client.callbackThreads);
   }
 
   /**
@@ -398,7 +402,7 @@ public final class ClusterMember implements AutoCloseable {
    */
   @Override
   public void close() {
-    long deadlineNanos = System.nanoTime() + requestTimeout.plus(FINAL_RELEASE_WAIT).toNanos();
+    long deadlineNanos = runtime.nanoTime() + requestTimeout.plus(FINAL_RELEASE_WAIT).toNanos();
     jobs.close();
     leases.close();
     client.pipeline.awaitEarlierRequests(deadlineNanos);

@@ -3,10 +3,10 @@ package io.ssyncd.embed;
 import io.ssyncd.embed.internal.LeaseTable;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.FailureCause;
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.util.HashSet;
@@ -35,6 +35,7 @@ final class ExclusiveJobs implements StatusPart {
   private static final Duration FIRST_BACKOFF = Duration.ofMillis(500);
   private static final Duration MAX_BACKOFF = Duration.ofSeconds(30);
 
+  private final MemberRuntime runtime;
   private final LeaseClient leases;
   private final Set<Job> jobs = ConcurrentHashMap.newKeySet();
 
@@ -49,7 +50,8 @@ final class ExclusiveJobs implements StatusPart {
   private long refusals;
   private boolean closed;
 
-  ExclusiveJobs(LeaseClient leases) {
+  ExclusiveJobs(MemberRuntime runtime, LeaseClient leases) {
+    this.runtime = runtime;
     this.leases = leases;
   }
 
@@ -80,7 +82,7 @@ final class ExclusiveJobs implements StatusPart {
       table.onRelease(this::wake);
       blocked.keySet().forEach(this::wake);
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     for (Job job : ready) {
       if (now - job.notBeforeNanos >= 0 && ready.remove(job) && !job.cancelled) {
         if (job.answered && table.get(job.name) != null) {
@@ -141,7 +143,7 @@ final class ExclusiveJobs implements StatusPart {
 
     private volatile boolean cancelled;
     private volatile @Nullable HeldLease current;
-    private long notBeforeNanos = System.nanoTime();
+    private long notBeforeNanos = runtime.nanoTime();
     private boolean lastAcquisitionFailed;
 
     /** Until the first answer, the replica may show a lease from a backup, which is void. */
@@ -176,7 +178,7 @@ final class ExclusiveJobs implements StatusPart {
         return;
       }
       try {
-        Threads.startDaemon("ssyncd-job-" + name.text(), () -> run((HeldLease) lease.get()));
+        runtime.start("ssyncd-job-" + name.text(), () -> run((HeldLease) lease.get()));
       } catch (OutOfMemoryError noThread) {
         // Otherwise this member would renew the lease for ever, and the job would run nowhere.
         lease.get().close();
@@ -186,7 +188,7 @@ final class ExclusiveJobs implements StatusPart {
 
     private void run(HeldLease lease) {
       Duration pause = PAUSE_AFTER_RUN;
-      long startedNanos = System.nanoTime();
+      long startedNanos = runtime.nanoTime();
       current = lease;
       try {
         if (!cancelled && lease.beginJob()) {
@@ -195,7 +197,7 @@ final class ExclusiveJobs implements StatusPart {
           backoff.reset();
         }
       } catch (Throwable e) {
-        if (System.nanoTime() - startedNanos > MAX_BACKOFF.toNanos()) {
+        if (runtime.nanoTime() - startedNanos > MAX_BACKOFF.toNanos()) {
           backoff.reset();
         }
         if (lease.wasTakenAway()) {
@@ -225,7 +227,7 @@ final class ExclusiveJobs implements StatusPart {
     }
 
     private void waitFor(Duration pause) {
-      notBeforeNanos = System.nanoTime() + pause.toNanos();
+      notBeforeNanos = runtime.nanoTime() + pause.toNanos();
       ready.add(this);
     }
 

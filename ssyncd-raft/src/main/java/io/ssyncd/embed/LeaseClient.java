@@ -8,6 +8,7 @@ import io.ssyncd.embed.internal.LeaseTable;
 import io.ssyncd.embed.internal.LeaseTimers;
 import io.ssyncd.embed.internal.MapCommand;
 import io.ssyncd.embed.internal.RequestPipeline;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -50,6 +51,7 @@ final class LeaseClient {
 
   private record Surrender(HeldLease lease, long deadlineNanos) {}
 
+  private final MemberRuntime runtime;
   private final MapClient client;
   private final Duration surrenderTimeout;
   private final RequestPipeline pipeline;
@@ -69,7 +71,7 @@ final class LeaseClient {
   private final Set<Long> expiringHolders = new HashSet<>();
 
   /** When this member sent a batch that renewed every lease in {@link #renewed}. */
-  private volatile long renewedAtNanos = System.nanoTime();
+  private volatile long renewedAtNanos;
 
   private @Nullable LeaseTable checkedTable;
   private long checkedRevocations;
@@ -82,11 +84,13 @@ final class LeaseClient {
   /**
    * @param surrenderTimeout how long a surrendered lease is renewed for a job that has not returned
    */
-  LeaseClient(MapClient client, Duration surrenderTimeout) {
+  LeaseClient(MemberRuntime runtime, MapClient client, Duration surrenderTimeout) {
+    this.runtime = runtime;
+    this.renewedAtNanos = runtime.nanoTime();
     this.client = client;
     this.surrenderTimeout = surrenderTimeout;
     this.pipeline = client.pipeline;
-    this.signals = new CompletionQueue(client.callbackThreads);
+    this.signals = new CompletionQueue(runtime, client.callbackThreads);
   }
 
   /** Returns the local replica of the leases. Installing a snapshot replaces it. */
@@ -95,7 +99,7 @@ final class LeaseClient {
   }
 
   long nanosSinceRenewal() {
-    return System.nanoTime() - renewedAtNanos;
+    return runtime.nanoTime() - renewedAtNanos;
   }
 
   boolean isOutvoted() {
@@ -140,7 +144,7 @@ final class LeaseClient {
       @Nullable Boolean granted,
       @Nullable Throwable error) {
     pendingAcquisitions--;
-    notifyAll();
+    runtime.wakeAll(this);
     LeaseCommand.Release release = new LeaseCommand.Release(command.name(), command.request());
     if (error != null) {
       if (error instanceof OutcomeUnknownException) {
@@ -187,7 +191,7 @@ final class LeaseClient {
     if (lease.release == null) {
       lease.release = send(releaseOf(lease));
       renewed.remove(lease);
-      notifyAll();
+      runtime.wakeAll(this);
     }
     return lease.release;
   }
@@ -201,7 +205,7 @@ final class LeaseClient {
         command,
         applied -> {
           if (!applied && pipeline.closeReason().isEmpty()) {
-            plannedReleases.add(new PlannedRelease(command, System.nanoTime()));
+            plannedReleases.add(new PlannedRelease(command, runtime.nanoTime()));
           }
         });
   }
@@ -243,7 +247,7 @@ final class LeaseClient {
     String refusal = pipeline.refusal();
     if (refusal != null) {
       lose(List.copyOf(renewed), refusal);
-      notifyAll();
+      runtime.wakeAll(this);
       return;
     }
     refresh();
@@ -253,10 +257,10 @@ final class LeaseClient {
         && !renewed.isEmpty()
         && nanosSinceRenewal() >= LeaseTimers.renewalNanos(renewed.first().grant.ttlMs())) {
       renewalPending = true;
-      renewalQueuedNanos = System.nanoTime();
+      renewalQueuedNanos = runtime.nanoTime();
       var unused = submit(MapCommand.BARRIER, applied -> renewalPending = false);
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     while (!surrenders.isEmpty() && now - surrenders.element().deadlineNanos() >= 0) {
       abandon(surrenders.remove().lease());
     }
@@ -264,7 +268,7 @@ final class LeaseClient {
       var unused = send(plannedReleases.remove().command());
     }
     List<LeaseTable.Holder> holders = table().holders();
-    for (LeaseCommand.Expire expiry : timers.findOverdue(holders, System.nanoTime())) {
+    for (LeaseCommand.Expire expiry : timers.findOverdue(holders, runtime.nanoTime())) {
       if (leads && expiringHolders.add(expiry.holder())) {
         var unused = submit(expiry, applied -> expiringHolders.remove(expiry.holder()));
       }
@@ -309,10 +313,10 @@ final class LeaseClient {
     dispatch(leases, HeldLease::signal);
     for (HeldLease lease : leases) {
       renewed.remove(lease);
-      long dueNanos = System.nanoTime() + LeaseTimers.marginNanos(lease.grant.ttlMs());
+      long dueNanos = runtime.nanoTime() + LeaseTimers.marginNanos(lease.grant.ttlMs());
       plannedReleases.add(new PlannedRelease(releaseOf(lease), dueNanos));
     }
-    notifyAll();
+    runtime.wakeAll(this);
     log.warn(
         "This member has lost lease {}{}, because {}.",
         leases.get(0).name().text(),
@@ -345,7 +349,7 @@ final class LeaseClient {
 
   /** A lease without a job is released after the continuations of {@link Lease#lost} have run. */
   private void beginSurrender(List<HeldLease> leases) {
-    long deadlineNanos = System.nanoTime() + surrenderTimeout.toNanos();
+    long deadlineNanos = runtime.nanoTime() + surrenderTimeout.toNanos();
     for (HeldLease lease : leases) {
       lease.takeAway();
       surrenders.add(new Surrender(lease, deadlineNanos));
@@ -363,9 +367,9 @@ final class LeaseClient {
   /** Lets a surrendered lease end after its time to live, unless it has been released. */
   private void abandon(HeldLease lease) {
     if (renewed.remove(lease)) {
-      long dueNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(lease.grant.ttlMs());
+      long dueNanos = runtime.nanoTime() + TimeUnit.MILLISECONDS.toNanos(lease.grant.ttlMs());
       plannedReleases.add(new PlannedRelease(releaseOf(lease), dueNanos));
-      notifyAll();
+      runtime.wakeAll(this);
       log.warn(
           "The job of lease {}, or a continuation of lost(), did not return within {} ms after it"
               + " was told to stop. The lease now expires, so a successor can run beside that"
@@ -392,7 +396,7 @@ final class LeaseClient {
       // The timer ends this wait: it abandons the leases, and fails the pending acquisitions.
       while ((pendingAcquisitions > 0 || renewed.size() > ownLeases)
           && pipeline.closeReason().isEmpty()) {
-        wait();
+        runtime.waitOn(this);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -12,10 +12,12 @@ import io.ssyncd.embed.internal.RequestPipeline;
 import io.ssyncd.embed.internal.TransactionCommand;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,10 +25,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +41,8 @@ final class MapClient implements StatusPart {
     }
   }
 
+  private final MemberRuntime runtime;
+  final HostClock clock;
   final FormatGate gate;
   final RequestPipeline pipeline;
   final MapService service;
@@ -50,14 +50,7 @@ final class MapClient implements StatusPart {
   /**
    * Runs users' code. Its idle threads end by themselves, so it also works while the member closes.
    */
-  final Executor callbackThreads =
-      new ThreadPoolExecutor(
-          0,
-          Integer.MAX_VALUE,
-          1,
-          TimeUnit.SECONDS,
-          new SynchronousQueue<>(),
-          Threads.numberedDaemonFactory("ssyncd-callback"));
+  final Executor callbackThreads;
 
   private final ReplicatedLog raft;
   private final MapLimits limits;
@@ -74,12 +67,21 @@ final class MapClient implements StatusPart {
   private volatile boolean complete;
 
   MapClient(
-      ReplicatedLog raft, MapLimits limits, Duration timeout, ScheduledExecutorService timer) {
+      MemberRuntime runtime,
+      ReplicatedLog raft,
+      MapLimits limits,
+      Duration timeout,
+      NodeLoop timer) {
+    this.runtime = runtime;
+    this.clock = runtime.hostClock();
+    this.callbackThreads =
+        runtime.newPool("ssyncd-callback", Integer.MAX_VALUE, /* maxQueued= */ 0);
     this.raft = raft;
     this.limits = limits;
     this.gate = new FormatGate(raft::identity, raft::restoredIndex);
     this.pipeline =
-        new RequestPipeline(raft, gate, this::isOutvoted, limits, timeout, callbackThreads, timer);
+        new RequestPipeline(
+            runtime, raft, gate, this::isOutvoted, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);
   }
 
@@ -132,7 +134,8 @@ final class MapClient implements StatusPart {
   private @Nullable String findRefusal(Command command) {
     // Pending requests and expiries may free space first. The state machine decides in that case.
     MapState state = service.state();
-    boolean settled = pipeline.isIdle() && !state.hasExpiredEntries() && !isOutvoted();
+    boolean settled =
+        pipeline.isIdle() && !state.hasExpiredEntries(runtime.hostClock()) && !isOutvoted();
     if (command instanceof MapCommand single) {
       String tooLarge =
           describeIfTooLarge(

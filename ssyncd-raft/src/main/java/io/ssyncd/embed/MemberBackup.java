@@ -5,6 +5,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.table.SavedTableReader;
 import io.ssyncd.table.UnusableSnapshotException;
 import java.io.IOException;
@@ -13,7 +14,6 @@ import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.util.UUID;
 import java.util.concurrent.CompletionException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,16 +25,16 @@ final class MemberBackup {
   private MemberBackup() {}
 
   /** Blocks until the file is on disk. */
-  static void write(SyncNode node, ReplicatedLog raft, Path file) {
+  static void write(MemberRuntime runtime, SyncNode node, ReplicatedLog raft, Path file) {
     if (node.halted().isDone() || raft.status().role() == Role.INACTIVE && raft.outside() == null) {
       throw new ClusterUnavailableException(
           "No backup was written, because the member has stopped.");
     }
-    boolean current = hasCaughtUp(raft);
+    boolean current = hasCaughtUp(runtime, raft);
     if (!current) {
       log.warn("This member has no quorum, so the backup {} may lack the latest writes.", file);
     }
-    Path temporary = file.resolveSibling("." + file.getFileName() + "." + UUID.randomUUID());
+    Path temporary = file.resolveSibling("." + file.getFileName() + "." + runtime.newId());
     try {
       try {
         AtomicFile.replace(
@@ -67,8 +67,9 @@ final class MemberBackup {
     return error instanceof NoSuchFileException ? "its directory does not exist" : error.toString();
   }
 
-  private static boolean hasCaughtUp(ReplicatedLog raft) {
-    if (raft.status().quorum() && raft.barrier().handle((index, error) -> error == null).join()) {
+  private static boolean hasCaughtUp(MemberRuntime runtime, ReplicatedLog raft) {
+    if (raft.status().quorum()
+        && runtime.join(raft.barrier().handle((index, error) -> error == null))) {
       return true;
     }
     if (raft.status().quorum()) {

@@ -66,7 +66,7 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
     // Check this first, because the replica may catch up just after the lookup.
     boolean complete = client.isReplicaComplete();
     StoredEntry entry = client.requireState().get(name, encodeKey(key)).orElse(null);
-    Bytes value = entry == null || entry.hasExpired() ? null : entry.value();
+    Bytes value = entry == null || entry.hasExpired(client.clock) ? null : entry.value();
     if (value == null && !complete) {
       throw MapClient.incompleteReplica();
     }
@@ -154,7 +154,7 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    */
   public Stream<Map.Entry<K, V>> stream() {
     return client.requireCompleteState().copyEntries(name).stream()
-        .filter(entry -> !entry.hasExpired())
+        .filter(entry -> !entry.hasExpired(client.clock))
         .map(
             entry ->
                 Map.entry(

@@ -17,6 +17,7 @@ import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.lifecycle.NodeComponents;
 import io.ssyncd.node.lifecycle.NodeLifecycle;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
@@ -61,6 +62,7 @@ import org.jspecify.annotations.Nullable;
  * thread, for example with {@code thenApplyAsync}.
  */
 public final class SyncNode implements AutoCloseable {
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final NodeTuning tuning;
   private final ReplicatedLog raft;
@@ -96,26 +98,35 @@ public final class SyncNode implements AutoCloseable {
       ReplicatedLog log,
       List<EndpointFactory> endpoints,
       List<ClusterService> services) {
-    this(config, log, endpoints, services, NodeTuning.defaults(), VipWatch.HostNetworkState.KERNEL);
+    this(
+        MemberRuntime.system(),
+        config,
+        log,
+        endpoints,
+        services,
+        NodeTuning.defaults(),
+        VipWatch.HostNetworkState.KERNEL);
   }
 
   SyncNode(
+      MemberRuntime runtime,
       NodeConfig config,
       ReplicatedLog log,
       List<EndpointFactory> endpoints,
       List<ClusterService> services,
       NodeTuning tuning,
       VipWatch.HostNetworkState host) {
+    this.runtime = runtime;
     this.config = config;
     this.raft = log;
     this.endpoints = List.copyOf(endpoints);
     this.configured = config.feeds();
-    this.services = new ClusterServiceRegistry(services);
+    this.services = new ClusterServiceRegistry(runtime, services);
     this.table =
-        new SessionTable(this.services.servicesByCode(), HostClock.system()::clusterTimeMillis);
+        new SessionTable(this.services.servicesByCode(), runtime.hostClock()::clusterTimeMillis);
     this.tuning = tuning;
     this.host = host;
-    this.lifecycle = new NodeLifecycle(config);
+    this.lifecycle = new NodeLifecycle(runtime, config);
   }
 
   /**
@@ -142,7 +153,8 @@ public final class SyncNode implements AutoCloseable {
     lifecycle.start(
         directory ->
             new NodeComponents(
-                config, tuning, raft, table, services, endpoints, host, directory, observers));
+                runtime, config, tuning, raft, table, services, endpoints, host, directory,
+                observers));
   }
 
   /**

@@ -7,7 +7,8 @@
  * history}. Each of these subpackages depends only on those listed before it:
  *
  * <ul>
- *   <li>{@code base}: threads, proposals, the data directory and leadership fencing
+ *   <li>{@code runtime}: clocks, threads and random IDs
+ *   <li>{@code base}: proposals, the data directory and leadership fencing
  *   <li>{@code readiness}: ranking of members, and when a leader transfers leadership
  *   <li>{@code vip}: VIP detection through the kernel and keepalived
  *   <li>{@code members}: member status messages

@@ -7,6 +7,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.random.RandomGenerator;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -76,7 +77,12 @@ public record ClearOrPurgeWatermark(ClearOrPurgeTarget target, long atMs) {
 
   /** Returns a new request ID that encodes the time and the target of this clear or purge. */
   public UUID encodeAsNewRequestId() {
-    long random = ThreadLocalRandom.current().nextInt(1 << 30);
+    return encodeAsNewRequestId(ThreadLocalRandom.current());
+  }
+
+  /** Like {@link #encodeAsNewRequestId()}, but takes the ID's random bits from the given source. */
+  public UUID encodeAsNewRequestId(RandomGenerator source) {
+    long random = source.nextInt(1 << 30);
     return new UUID(
         (atMs << 16) | (VERSION << 12) | target.kindCode(),
         Long.MIN_VALUE | (random << 32) | (target.scopeHash() & U32));

@@ -8,6 +8,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
@@ -161,8 +162,13 @@ class RollingUpgradeGateTest {
   private RollingUpgradeGate gate(String member) {
     ClusterMemberView members =
         new ClusterMemberView(
-            cluster.logs.get(member), member, Duration.ZERO, NodeConfig.CLOCK_LIMIT);
-    return new RollingUpgradeGate(members, (SessionTable) cluster.node(member).table(), List.of());
+            MemberRuntime.system(),
+            cluster.logs.get(member),
+            member,
+            Duration.ZERO,
+            NodeConfig.CLOCK_LIMIT);
+    return new RollingUpgradeGate(
+        MemberRuntime.system(), members, (SessionTable) cluster.node(member).table(), List.of());
   }
 
   /** Only records of the new kind are delayed. Pound sessions are still replicated. */

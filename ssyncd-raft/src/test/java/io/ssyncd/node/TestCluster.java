@@ -10,6 +10,7 @@ import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
@@ -201,8 +202,9 @@ public final class TestCluster implements AutoCloseable {
   /** Returns an upgrade gate that admits the entry formats that all releases can read. */
   public static RollingUpgradeGate gate(ReplicatedLog log, SessionTable table) {
     ClusterMemberView members =
-        new ClusterMemberView(log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
-    return new RollingUpgradeGate(members, table, List.of());
+        new ClusterMemberView(
+            MemberRuntime.system(), log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
+    return new RollingUpgradeGate(MemberRuntime.system(), members, table, List.of());
   }
 
   public NodeConfig config(String name) {
@@ -255,6 +257,7 @@ public final class TestCluster implements AutoCloseable {
     LoopbackLog own = log.log(name);
     SyncNode node =
         new SyncNode(
+            MemberRuntime.system(),
             config(name),
             own,
             name.startsWith("w") ? List.of() : endpoints.apply(name),

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -126,7 +127,7 @@ class TargetGroupsTest {
     fixture.apply(
         new Mutation.Put(record(scope, 1, 1, 100)), new Mutation.Put(record(scope, 2, 1, 101)));
     Set<SessionRecord> visited = new HashSet<>();
-    new ClockAdjustedTableView(fixture.table, () -> 30)
+    new ClockAdjustedTableView(MemberRuntime.system(), fixture.table, () -> 30)
         .visitExpiryCandidates(scope, 80, template -> 10, visited::add);
     assertThat(visited).containsExactly(record(scope, 1, 1, 70));
   }

@@ -1,10 +1,10 @@
 package io.ssyncd.embed.internal;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Executor;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Completes users' futures away from the node's threads. Each group of completions gets its own
@@ -21,12 +21,14 @@ public final class CompletionQueue {
     int threadsAtNextTick;
   }
 
+  private final MemberRuntime runtime;
   private final Executor threads;
   private final Queue<Group> dispatched = new ConcurrentLinkedQueue<>();
   private Group collecting = new Group();
   private int busyThreads;
 
-  public CompletionQueue(Executor threads) {
+  public CompletionQueue(MemberRuntime runtime, Executor threads) {
+    this.runtime = runtime;
     this.threads = threads;
   }
 
@@ -70,7 +72,7 @@ public final class CompletionQueue {
 
   private synchronized void countBusyThreads(int change) {
     busyThreads += change;
-    notifyAll();
+    runtime.wakeAll(this);
   }
 
   synchronized int busyThreads() {
@@ -79,9 +81,9 @@ public final class CompletionQueue {
 
   /** Waits until no task is running, or until the timeout if a continuation blocks. */
   synchronized void awaitIdle(Duration timeout) throws InterruptedException {
-    long deadline = System.nanoTime() + timeout.toNanos();
-    while (busyThreads > 0 && deadline - System.nanoTime() > 0) {
-      TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+    long deadline = runtime.nanoTime() + timeout.toNanos();
+    while (busyThreads > 0 && deadline - runtime.nanoTime() > 0) {
+      runtime.waitOn(this, Duration.ofNanos(deadline - runtime.nanoTime()));
     }
   }
 }

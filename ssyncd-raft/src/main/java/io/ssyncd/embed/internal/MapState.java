@@ -2,6 +2,7 @@ package io.ssyncd.embed.internal;
 
 import io.ssyncd.embed.internal.TransactionCommand.KeyState;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -84,9 +85,9 @@ public final class MapState {
     return maps.values().stream().mapToInt(map -> map.entries().size()).max().orElse(0);
   }
 
-  public boolean hasExpiredEntries() {
+  public boolean hasExpiredEntries(HostClock clock) {
     StoredEntry next = nextToExpire;
-    return next != null && next.hasExpired();
+    return next != null && next.hasExpired(clock);
   }
 
   /** Returns the result that the command would have now. */

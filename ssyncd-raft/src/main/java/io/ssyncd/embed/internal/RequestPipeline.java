@@ -7,10 +7,10 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.DeadlineTimer;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
-import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -21,7 +21,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.concurrent.Executor;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -79,19 +78,21 @@ public final class RequestPipeline {
   private static final class InFlight {
     final Deque<Request> requests;
     final byte[] entry;
-    final long sentNanos = System.nanoTime();
+    final long sentNanos;
     final long deadlineNanos;
     volatile boolean needsRetry;
     volatile String lastError = "the leader has not confirmed it";
 
-    InFlight(Deque<Request> requests, byte[] entry, long deadlineNanos) {
+    InFlight(MemberRuntime runtime, Deque<Request> requests, byte[] entry, long deadlineNanos) {
+      this.sentNanos = runtime.nanoTime();
       this.requests = requests;
       this.entry = entry;
       this.deadlineNanos = deadlineNanos;
     }
   }
 
-  private final long writer = new SecureRandom().nextLong();
+  private final MemberRuntime runtime;
+  private final long writer;
   private final ReplicatedLog raft;
   private final FormatGate gate;
   private final BooleanSupplier outvoted;
@@ -113,24 +114,28 @@ public final class RequestPipeline {
   private long lingerUntilNanos;
   private long countRefusals;
   private long sizeRefusals;
-  private volatile long lastConfirmedSendNanos = System.nanoTime();
+  private volatile long lastConfirmedSendNanos;
   private volatile @Nullable String closeReason;
 
   public RequestPipeline(
+      MemberRuntime runtime,
       ReplicatedLog raft,
       FormatGate gate,
       BooleanSupplier outvoted,
       MapLimits limits,
       Duration timeout,
       Executor threads,
-      ScheduledExecutorService timer) {
-    this.lingerTimer = DeadlineTimer.on(timer, () -> sendNextBatch(/* sweepNeeded= */ false));
+      NodeLoop timer) {
+    this.runtime = runtime;
+    this.writer = runtime.random().nextLong();
+    this.lastConfirmedSendNanos = runtime.nanoTime();
+    this.lingerTimer = timer.newTimer(() -> sendNextBatch(/* sweepNeeded= */ false));
     this.raft = raft;
     this.gate = gate;
     this.outvoted = outvoted;
     this.limits = limits;
     this.timeout = timeout;
-    this.completions = new CompletionQueue(threads);
+    this.completions = new CompletionQueue(runtime, threads);
   }
 
   /** Queues a command. A refusal is reported on the calling thread. */
@@ -175,7 +180,7 @@ public final class RequestPipeline {
       pending.incrementAndGet();
       pendingBytes.addAndGet(command.encodedSize());
     }
-    queued.add(new Request(command, callback, System.nanoTime() + timeout.toNanos(), limited));
+    queued.add(new Request(command, callback, runtime.nanoTime() + timeout.toNanos(), limited));
     sendNextBatch(/* sweepNeeded= */ false);
     return null;
   }
@@ -201,7 +206,7 @@ public final class RequestPipeline {
     }
     if (!sweepNeeded
         && queued.size() < expectedRequests
-        && System.nanoTime() - lingerUntilNanos < 0) {
+        && runtime.nanoTime() - lingerUntilNanos < 0) {
       lingerTimer.runBy(lingerUntilNanos);
       return;
     }
@@ -210,7 +215,7 @@ public final class RequestPipeline {
     if (!status.quorum()) {
       return;
     }
-    long nowMs = HostClock.system().clusterTimeMillis();
+    long nowMs = runtime.hostClock().clusterTimeMillis();
     History history = gate.history().at(nowMs);
     if (!history.isKnown()) {
       refuseFormat2();
@@ -226,10 +231,11 @@ public final class RequestPipeline {
         new MapBatch(writer, ++sequence, nowMs, leads, limits, usedHistory, commands).encode();
     inFlight =
         new InFlight(
+            runtime,
             requests,
             EntryCodec.encode(new Entry.Service(MapService.CODE, batch)),
             requests.isEmpty()
-                ? System.nanoTime() + timeout.toNanos()
+                ? runtime.nanoTime() + timeout.toNanos()
                 : requests.getLast().deadlineNanos());
     propose(inFlight);
   }
@@ -312,8 +318,8 @@ public final class RequestPipeline {
     inFlight = null;
     expectedRequests =
         queued.size() > batch.requests.size() ? 0 : queued.size() + batch.requests.size();
-    lingerUntilNanos = System.nanoTime() + LINGER_NANOS;
-    sendNextBatch(state.hasExpiredEntries());
+    lingerUntilNanos = runtime.nanoTime() + LINGER_NANOS;
+    sendNextBatch(state.hasExpiredEntries(runtime.hostClock()));
     completions.dispatch();
   }
 
@@ -327,7 +333,7 @@ public final class RequestPipeline {
     if (outvoted.getAsBoolean()) {
       failPending(OUTVOTED);
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     InFlight batch = inFlight;
     if (batch != null) {
       failOverdue(batch.requests, now, /* sent= */ true, () -> batch.lastError);
@@ -378,7 +384,7 @@ public final class RequestPipeline {
 
   private void finish(Request request, Consumer<Callback> outcome) {
     finished++;
-    notifyAll();
+    runtime.wakeAll(this);
     completions.add(
         () -> {
           if (request.limited()) {
@@ -396,8 +402,8 @@ public final class RequestPipeline {
   public synchronized void awaitEarlierRequests(long deadlineNanos) {
     long submitted = finished + queued.size() + (inFlight == null ? 0 : inFlight.requests.size());
     try {
-      while (finished < submitted && deadlineNanos - System.nanoTime() > 0) {
-        TimeUnit.NANOSECONDS.timedWait(this, deadlineNanos - System.nanoTime());
+      while (finished < submitted && deadlineNanos - runtime.nanoTime() > 0) {
+        runtime.waitOn(this, Duration.ofNanos(deadlineNanos - runtime.nanoTime()));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -19,8 +19,8 @@ public record StoredEntry(Bytes map, Bytes key, Bytes value, long expiresAtMs) {
           .thenComparing(StoredEntry::key);
 
   /** Returns whether the entry has expired by this member's estimate of the cluster time. */
-  public boolean hasExpired() {
-    return expiresAtMs != NEVER && expiresAtMs <= HostClock.system().clusterTimeMillis();
+  public boolean hasExpired(HostClock clock) {
+    return expiresAtMs != NEVER && expiresAtMs <= clock.clusterTimeMillis();
   }
 
   int footprint() {

@@ -305,7 +305,11 @@ final class EmbeddedRaftServer {
         Collections.min(List.of(MAX_IDLE_TICK_INTERVAL, config.electionTimeout().dividedBy(2)));
     ticker =
         new AdaptiveTicker(
-            context.getThreadContext()::schedule, TICK_INTERVAL, idleInterval, periodicTasks::run);
+            context.getThreadContext()::schedule,
+            System::nanoTime,
+            TICK_INTERVAL,
+            idleInterval,
+            periodicTasks::run);
     context.setCommitListener(
         () -> {
           recovery.onCommit();

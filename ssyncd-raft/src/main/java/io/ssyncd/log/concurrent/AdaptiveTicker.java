@@ -25,23 +25,15 @@ public final class AdaptiveTicker {
    */
   public AdaptiveTicker(
       DeadlineTimer.Scheduler scheduler,
+      LongSupplier nanoTime,
       Duration activeInterval,
       Duration idleInterval,
       Runnable task) {
-    this(scheduler, activeInterval, idleInterval, task, System::nanoTime);
-  }
-
-  AdaptiveTicker(
-      DeadlineTimer.Scheduler scheduler,
-      Duration activeInterval,
-      Duration idleInterval,
-      Runnable task,
-      LongSupplier nanoTime) {
     this.activeInterval = activeInterval;
     this.idleInterval = idleInterval.compareTo(activeInterval) > 0 ? idleInterval : activeInterval;
     this.task = task;
     this.nanoTime = nanoTime;
-    this.timer = new DeadlineTimer(scheduler, this::tick);
+    this.timer = new DeadlineTimer(scheduler, nanoTime, this::tick);
   }
 
   /** Schedules the first tick without delay. */

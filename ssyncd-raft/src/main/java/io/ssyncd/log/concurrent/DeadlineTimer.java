@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,6 +25,7 @@ public final class DeadlineTimer {
   }
 
   private final Scheduler scheduler;
+  private final LongSupplier nanoTime;
   private final Runnable task;
   private boolean armed;
   private long deadlineNanos;
@@ -31,13 +33,14 @@ public final class DeadlineTimer {
   /** Identifies the latest scheduled run. Runs that an earlier deadline replaced do nothing. */
   private long generation;
 
-  public DeadlineTimer(Scheduler scheduler, Runnable task) {
+  public DeadlineTimer(Scheduler scheduler, LongSupplier nanoTime, Runnable task) {
     this.scheduler = scheduler;
+    this.nanoTime = nanoTime;
     this.task = task;
   }
 
   public static DeadlineTimer on(ScheduledExecutorService thread, Runnable task) {
-    return new DeadlineTimer(schedulerOf(thread), task);
+    return new DeadlineTimer(schedulerOf(thread), System::nanoTime, task);
   }
 
   public static Scheduler schedulerOf(ScheduledExecutorService thread) {
@@ -48,10 +51,10 @@ public final class DeadlineTimer {
 
   /** Runs the task after the given delay, unless it is already due earlier. */
   public void runWithin(Duration delay) {
-    runBy(System.nanoTime() + delay.toNanos());
+    runBy(nanoTime.getAsLong() + delay.toNanos());
   }
 
-  /** Runs the task at the given {@link System#nanoTime}, unless it is already due earlier. */
+  /** Runs the task at the given monotonic time, unless it is already due earlier. */
   public synchronized void runBy(long nanos) {
     if (armed && deadlineNanos - nanos <= 0) {
       return;
@@ -61,7 +64,7 @@ public final class DeadlineTimer {
     long scheduledGeneration = ++generation;
     try {
       scheduler.schedule(
-          Duration.ofNanos(Math.max(0, nanos - System.nanoTime())),
+          Duration.ofNanos(Math.max(0, nanos - nanoTime.getAsLong())),
           () -> runIfCurrent(scheduledGeneration));
     } catch (RejectedExecutionException e) {
       log.debug("Ignoring a deadline because its thread has stopped.", e);

@@ -6,9 +6,10 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -27,7 +28,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -50,6 +50,7 @@ public final class LocalClearCommandExecutor implements TableListener {
   private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(10);
   private static final Logger log = LoggerFactory.getLogger(LocalClearCommandExecutor.class);
 
+  private final MemberRuntime runtime;
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
   private final NodeLoop loop;
@@ -69,7 +70,12 @@ public final class LocalClearCommandExecutor implements TableListener {
   private final Map<Feed, Warning> diskFailures = new ConcurrentHashMap<>();
 
   public LocalClearCommandExecutor(
-      ReplicatedLog raft, LocalFeedRegistry feeds, NodeLoop loop, TableView table) {
+      MemberRuntime runtime,
+      ReplicatedLog raft,
+      LocalFeedRegistry feeds,
+      NodeLoop loop,
+      TableView table) {
+    this.runtime = runtime;
     this.raft = raft;
     this.table = table;
     this.feeds = feeds;
@@ -89,9 +95,8 @@ public final class LocalClearCommandExecutor implements TableListener {
       barrier = CompletableFuture.failedFuture(e);
     }
     var unused =
-        barrier
-            .copy()
-            .orTimeout(BARRIER_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+        runtime
+            .orTimeout(barrier.copy(), BARRIER_TIMEOUT)
             .whenComplete(
                 (index, error) -> {
                   if (error == null) {

@@ -5,9 +5,9 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -26,6 +26,7 @@ public final class OperatorCommandExecutor {
    */
   static final int MAX_STOPPED = 4096;
 
+  private final MemberRuntime runtime;
   private final Proposer proposer;
   private final TableView table;
   private final Duration timeout;
@@ -34,7 +35,9 @@ public final class OperatorCommandExecutor {
   /**
    * @param timeout how long to retry a command before it fails
    */
-  public OperatorCommandExecutor(Proposer proposer, TableView table, Duration timeout) {
+  public OperatorCommandExecutor(
+      MemberRuntime runtime, Proposer proposer, TableView table, Duration timeout) {
+    this.runtime = runtime;
     this.proposer = proposer;
     this.table = table;
     this.timeout = timeout;
@@ -60,14 +63,14 @@ public final class OperatorCommandExecutor {
         .thenAccept(OperatorCommandExecutor::requireCommandApplied);
   }
 
-  private static UUID requestId(Entry.Operation operation) {
+  private UUID requestId(Entry.Operation operation) {
     if (operation instanceof Entry.Operation.Clear clear) {
       ClearOrPurgeWatermark.ClearOrPurgeTarget target =
           ClearOrPurgeWatermark.ClearOrPurgeTarget.of(clear.kind(), clear.scope());
-      return new ClearOrPurgeWatermark(target, HostClock.system().clusterTimeMillis())
-          .encodeAsNewRequestId();
+      return new ClearOrPurgeWatermark(target, runtime.hostClock().clusterTimeMillis())
+          .encodeAsNewRequestId(runtime.random());
     }
-    return UUID.randomUUID();
+    return runtime.newId();
   }
 
   private static void requireCommandApplied(Committed committed) {

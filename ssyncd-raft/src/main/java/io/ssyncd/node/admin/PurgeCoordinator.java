@@ -6,12 +6,12 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.PurgeReport;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -63,6 +63,7 @@ public final class PurgeCoordinator {
    */
   private static final int EXTRA_PADDING_ENTRIES = 3;
 
+  private final MemberRuntime runtime;
   private final String self;
   private final Audience audience;
   private final ReplicatedLog raft;
@@ -77,6 +78,7 @@ public final class PurgeCoordinator {
    * @param compactor removes purged records from this member's Raft files, and reports its progress
    */
   public PurgeCoordinator(
+      MemberRuntime runtime,
       NodeConfig config,
       ReplicatedLog raft,
       SessionTable table,
@@ -84,6 +86,7 @@ public final class PurgeCoordinator {
       ClusterMemberView members,
       PostPurgeLogCompactor compactor,
       LocalFeedRegistry feeds) {
+    this.runtime = runtime;
     this.feeds = feeds;
     this.self = config.name();
     this.audience = config.log().audience();
@@ -121,7 +124,7 @@ public final class PurgeCoordinator {
             proposer,
             new ClearOrPurgeWatermark(
                 ClearOrPurgeTarget.of(scope.kind(), scope),
-                HostClock.system().clusterTimeMillis()));
+                runtime.hostClock().clusterTimeMillis()));
       }
       long end = commitDeletionsAndRollLogSegment(found);
       log.info("The purge is complete. Records removed: {}. Last log entry: {}.", counts, end);
@@ -221,7 +224,7 @@ public final class PurgeCoordinator {
   private PurgeReport awaitLogCompactionOnReachableMembers(
       SortedMap<Scope, Integer> purgedRecordCounts, long finalPurgeIndex)
       throws InterruptedException {
-    long until = System.nanoTime() + COMPACTION_TIMEOUT.toNanos();
+    long until = runtime.nanoTime() + COMPACTION_TIMEOUT.toNanos();
     while (true) {
       List<String> done = new ArrayList<>();
       List<String> unfinished = new ArrayList<>();
@@ -238,10 +241,10 @@ public final class PurgeCoordinator {
                 : own || known.member().reachable() ? unfinished : unreachable)
             .add(name);
       }
-      if (unfinished.isEmpty() || System.nanoTime() - until >= 0) {
+      if (unfinished.isEmpty() || runtime.nanoTime() - until >= 0) {
         return new PurgeReport(purgedRecordCounts, finalPurgeIndex, done, unfinished, unreachable);
       }
-      Thread.sleep(POLL_INTERVAL_MS);
+      runtime.sleep(Duration.ofMillis(POLL_INTERVAL_MS));
     }
   }
 }

@@ -3,9 +3,9 @@ package io.ssyncd.node.admin;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.RecordImport;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.leader.LeaderPromotion;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
 

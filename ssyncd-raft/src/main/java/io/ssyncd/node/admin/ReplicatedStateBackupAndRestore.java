@@ -12,7 +12,6 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.ClusterService;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.RestoreRefusedException;
 import io.ssyncd.node.RestoreReport;
@@ -20,6 +19,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.ingest.CapacityLimit;
 import io.ssyncd.node.ingest.RecordLimiter;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -67,6 +67,7 @@ public final class ReplicatedStateBackupAndRestore {
   /** The restore fails if one of its log entries is not committed within this time. */
   private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(30);
 
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final RecordLimiter limits;
   private final SessionTable table;
@@ -76,12 +77,14 @@ public final class ReplicatedStateBackupAndRestore {
   private final AtomicBoolean busy = new AtomicBoolean();
 
   public ReplicatedStateBackupAndRestore(
+      MemberRuntime runtime,
       NodeConfig config,
       RecordLimiter limits,
       SessionTable table,
       Proposer proposer,
       ReplicatedLog raft,
       Map<Integer, ClusterService> services) {
+    this.runtime = runtime;
     this.config = config;
     this.limits = limits;
     this.table = table;
@@ -147,7 +150,7 @@ public final class ReplicatedStateBackupAndRestore {
       return Optional.empty();
     }
     return Optional.of(
-        backup.writeTo(to, config.log().cluster(), config.name(), System.currentTimeMillis()));
+        backup.writeTo(to, config.log().cluster(), config.name(), runtime.currentTimeMillis()));
   }
 
   /**
@@ -236,7 +239,7 @@ public final class ReplicatedStateBackupAndRestore {
   private final class RestoreOperation {
     private final SavedTableReader reader;
     private final Set<Kind> kinds;
-    private final UUID request = UUID.randomUUID();
+    private final UUID request = runtime.newId();
     private final BatchBuilder part = new BatchBuilder();
     private int partCount;
 
@@ -298,7 +301,7 @@ public final class ReplicatedStateBackupAndRestore {
       // The times precede the END step, so that no failure leaves the records without them.
       for (ClearOrPurgeWatermark time : times) {
         // A time in the future would displace the current one, and then be ignored.
-        long atMs = Math.min(time.atMs(), HostClock.system().clusterTimeMillis());
+        long atMs = Math.min(time.atMs(), runtime.hostClock().clusterTimeMillis());
         PurgeCoordinator.commitTime(proposer, new ClearOrPurgeWatermark(time.target(), atMs));
       }
     }

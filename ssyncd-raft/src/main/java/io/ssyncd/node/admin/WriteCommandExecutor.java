@@ -10,17 +10,18 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteReport.Result;
 import io.ssyncd.node.WriteRequest;
-import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
-import io.ssyncd.node.base.TaskQueue;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.FeedWriter;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.leader.LocalReplicaRestorer;
+import io.ssyncd.node.runtime.CancellableTask;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.TaskQueue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -50,6 +51,7 @@ import org.slf4j.LoggerFactory;
 public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaWriter {
   private static final Logger log = LoggerFactory.getLogger(WriteCommandExecutor.class);
 
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final Proposer proposer;
   private final ReplicatedLog raft;
@@ -60,7 +62,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private final ReplicaFreshness freshness;
   private final Supplier<@Nullable LeaderTerm> leaderTerms;
   private final Runnable onLastKnownWritten;
-  private final TaskQueue tasks = new TaskQueue("this member", "ssyncd-operator");
+  private final TaskQueue tasks;
 
   /**
    * @param leaderTerms supplies this member's leader term, or null while this member is not the
@@ -70,6 +72,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
    *     all records that a new leader would restore.
    */
   public WriteCommandExecutor(
+      MemberRuntime runtime,
       NodeConfig config,
       Proposer proposer,
       ReplicatedLog raft,
@@ -80,12 +83,15 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
       ReplicaFreshness freshness,
       Supplier<@Nullable LeaderTerm> leaderTerms,
       Runnable onLastKnownWritten) {
+    this.runtime = runtime;
+    this.tasks = new TaskQueue(runtime, "this member", "ssyncd-operator");
     this.config = config;
     this.proposer = proposer;
     this.raft = raft;
-    this.replicatedView = new ClockAdjustedTableView(table, leaderClockAheadMs);
+    this.replicatedView = new ClockAdjustedTableView(runtime, table, leaderClockAheadMs);
     // Sinks keep the view after a write, so it must follow the switch to the replicated state.
-    this.lastKnownView = ClockAdjustedTableView.ofLastKnown(lastKnown::current, leaderClockAheadMs);
+    this.lastKnownView =
+        ClockAdjustedTableView.ofLastKnown(runtime, lastKnown::current, leaderClockAheadMs);
     this.lastKnown = lastKnown;
     this.feeds = feeds;
     this.freshness = freshness;
@@ -109,7 +115,8 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
 
   private CompletableFuture<WriteReport> submit(WriteRequest request, Runnable onFullRestore) {
     WriteCommandReportBuilder reportBuilder =
-        new WriteCommandReportBuilder(request, config.name(), raft, viewFor(request), freshness);
+        new WriteCommandReportBuilder(
+            runtime, request, config.name(), raft, viewFor(request), freshness);
     return tasks
         .submit(CancellableTask.of(() -> executeWriteRequest(reportBuilder, onFullRestore)))
         .result()
@@ -265,7 +272,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     try {
       if (lastKnown.loadIfNeeded()) {
         // The log also says which farms an operator has started or stopped.
-        feeds.reconcileEndpointsAsync().get();
+        runtime.await(feeds.reconcileEndpointsAsync());
       }
       return true;
     } catch (IOException | ExecutionException | UnsupportedEntryException e) {
@@ -308,7 +315,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     CancellableTask<List<ScopeReport>> write =
         local.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     try {
-      reportBuilder.addScopeReports(write.result().get());
+      reportBuilder.addScopeReports(runtime.await(write.result()));
       return true;
     } catch (ExecutionException e) {
       String text = FailureCause.messageOf(FailureCause.unwrap(e));

@@ -7,6 +7,7 @@ import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteReport.Result;
 import io.ssyncd.node.WriteRequest;
 import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
@@ -17,12 +18,13 @@ import java.util.Map;
 
 /** Builds the report of an operator's write. Not thread-safe. */
 final class WriteCommandReportBuilder {
+  private final MemberRuntime runtime;
   private final WriteRequest request;
   private final String node;
   private final ReplicatedLog raft;
   private final TableView table;
   private final ReplicaFreshness freshness;
-  private final long beganNanos = System.nanoTime();
+  private final long beganNanos;
   private final List<ScopeReport> reports = new ArrayList<>();
   private final List<String> errors = new ArrayList<>();
   private final List<String> notes = new ArrayList<>();
@@ -35,11 +37,14 @@ final class WriteCommandReportBuilder {
   private long ageMs;
 
   WriteCommandReportBuilder(
+      MemberRuntime runtime,
       WriteRequest request,
       String node,
       ReplicatedLog raft,
       TableView table,
       ReplicaFreshness freshness) {
+    this.runtime = runtime;
+    this.beganNanos = runtime.nanoTime();
     this.request = request;
     this.node = node;
     this.raft = raft;
@@ -98,7 +103,7 @@ final class WriteCommandReportBuilder {
   private long millisSinceReplicaWasUpToDate() {
     long known = freshness.millisSinceLastUpToDate();
     long snapshotAtMs = isReplicaCatchingUpAfterRestart() ? raft.figures().snapshotAtMs() : 0;
-    return snapshotAtMs == 0 ? known : Math.max(known, System.currentTimeMillis() - snapshotAtMs);
+    return snapshotAtMs == 0 ? known : Math.max(known, runtime.currentTimeMillis() - snapshotAtMs);
   }
 
   void addScopeReports(List<ScopeReport> newReports) {
@@ -163,7 +168,7 @@ final class WriteCommandReportBuilder {
         index,
         term,
         epoch,
-        (System.nanoTime() - beganNanos) / 1_000_000,
+        (runtime.nanoTime() - beganNanos) / 1_000_000,
         reports,
         errors,
         notes,

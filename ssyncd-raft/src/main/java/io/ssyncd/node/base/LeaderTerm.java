@@ -1,6 +1,7 @@
 package io.ssyncd.node.base;
 
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.util.UUID;
 
 /**
@@ -15,18 +16,22 @@ import java.util.UUID;
  * <p>Thread-safe.
  */
 public final class LeaderTerm implements WriteOrder.Fence {
+  private final MemberRuntime runtime;
   private final long term;
-  private final UUID openRequestId = UUID.randomUUID();
-  private final long electedNanos = System.nanoTime();
+  private final UUID openRequestId;
+  private final long electedNanos;
   private volatile long epoch;
   private volatile long leaseExpiryNanos;
   private volatile boolean ended;
 
   /**
    * Creates the state for a newly won Raft term, with a lease that expires at the given {@link
-   * System#nanoTime}.
+   * MemberRuntime#nanoTime}.
    */
-  public LeaderTerm(long term, long leaseUntilNanos) {
+  public LeaderTerm(MemberRuntime runtime, long term, long leaseUntilNanos) {
+    this.runtime = runtime;
+    this.openRequestId = runtime.newId();
+    this.electedNanos = runtime.nanoTime();
     this.term = term;
     this.leaseExpiryNanos = leaseUntilNanos;
   }
@@ -74,7 +79,7 @@ public final class LeaderTerm implements WriteOrder.Fence {
 
   @Override
   public boolean holds() {
-    return !ended && System.nanoTime() - leaseExpiryNanos < 0;
+    return !ended && runtime.nanoTime() - leaseExpiryNanos < 0;
   }
 
   @Override

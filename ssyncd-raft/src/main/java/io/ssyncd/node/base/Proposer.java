@@ -5,6 +5,8 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.Set;
@@ -13,7 +15,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +48,7 @@ public final class Proposer implements AutoCloseable {
   private static final String UNCONFIRMED_PREFIX =
       "The change is not confirmed, but may still be committed later: ";
 
+  private final MemberRuntime runtime;
   private final ReplicatedLog raft;
   private final SessionTable table;
   private final EntryCompatibilityCheck gate;
@@ -56,11 +58,13 @@ public final class Proposer implements AutoCloseable {
   private volatile boolean closed;
 
   public Proposer(
+      MemberRuntime runtime,
       ReplicatedLog raft,
       SessionTable table,
       EntryCompatibilityCheck gate,
       NodeLoop timer,
       NodeTuning tuning) {
+    this.runtime = runtime;
     this.raft = raft;
     this.table = table;
     this.gate = gate;
@@ -121,7 +125,7 @@ public final class Proposer implements AutoCloseable {
       throws LogUnavailableException, InterruptedException {
     CompletableFuture<Committed> done = propose(entry, timeout);
     try {
-      return done.get();
+      return runtime.await(done);
     } catch (ExecutionException e) {
       Throwable cause = FailureCause.unwrap(e);
       throw new LogUnavailableException(FailureCause.messageOf(cause), cause);
@@ -139,7 +143,7 @@ public final class Proposer implements AutoCloseable {
   public void awaitReadBarrier() throws LogUnavailableException, InterruptedException {
     long timeoutMs = tuning.barrierTimeout().plus(raft.slowDiskAllowance()).toMillis();
     try {
-      long unused = raft.barrier().get(timeoutMs, TimeUnit.MILLISECONDS);
+      long unused = runtime.await(raft.barrier(), Duration.ofMillis(timeoutMs));
     } catch (ExecutionException | CancellationException e) {
       throw new LogUnavailableException(
           "This member could not confirm that its replica is up to date: "

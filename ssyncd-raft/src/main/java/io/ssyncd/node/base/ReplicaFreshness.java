@@ -1,6 +1,7 @@
 package io.ssyncd.node.base;
 
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 
 /**
@@ -16,13 +17,15 @@ public final class ReplicaFreshness {
    */
   private static final Duration IDLE_SAVE_INTERVAL = Duration.ofMinutes(1);
 
+  private final MemberRuntime runtime;
   private final DataDirectory directory;
   private volatile long upToDateAtMs;
   private volatile long index;
   private volatile long savedAtMs;
   private volatile long savedIndex;
 
-  public ReplicaFreshness(DataDirectory directory) {
+  public ReplicaFreshness(MemberRuntime runtime, DataDirectory directory) {
+    this.runtime = runtime;
     this.directory = directory;
     this.upToDateAtMs = directory.readLastUpToDateTimeMs().orElse(0);
     this.index = directory.readLastUpToDateLogIndex();
@@ -38,7 +41,7 @@ public final class ReplicaFreshness {
    */
   public void markUpToDateIfCaughtUp(LogStatus status, long lastAppliedIndex) {
     if (status.quorum() && status.appliedIndex() >= status.commitIndex()) {
-      upToDateAtMs = System.currentTimeMillis();
+      upToDateAtMs = runtime.currentTimeMillis();
       index = lastAppliedIndex;
     }
   }
@@ -71,7 +74,7 @@ public final class ReplicaFreshness {
    * Returns the milliseconds since the replica was last up to date, or since 1970 if it never was.
    */
   public long millisSinceLastUpToDate() {
-    return Math.max(0, System.currentTimeMillis() - upToDateAtMs);
+    return Math.max(0, runtime.currentTimeMillis() - upToDateAtMs);
   }
 
   /** Returns the applied log index when the replica was last up to date, or 0 if it never was. */

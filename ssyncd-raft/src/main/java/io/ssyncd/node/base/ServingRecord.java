@@ -2,6 +2,7 @@ package io.ssyncd.node.base;
 
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -35,6 +36,7 @@ public final class ServingRecord {
   private static final int MAX_FILE_BYTES = 1024;
   private static final Logger log = LoggerFactory.getLogger(ServingRecord.class);
 
+  private final MemberRuntime runtime;
   private final Path lastServedFile;
   private final Path failureFile;
   private final Executor writer;
@@ -49,7 +51,8 @@ public final class ServingRecord {
   /**
    * @param writer writes the files, in order
    */
-  public ServingRecord(Path dataDirectory, Executor writer) {
+  public ServingRecord(MemberRuntime runtime, Path dataDirectory, Executor writer) {
+    this.runtime = runtime;
     this.lastServedFile = dataDirectory.resolve("last-served");
     this.failureFile = dataDirectory.resolve("failed-handover");
     this.writer = writer;
@@ -88,7 +91,7 @@ public final class ServingRecord {
   }
 
   public synchronized boolean isOnTrial() {
-    return verifier != null && System.nanoTime() - trialEndNanos < 0;
+    return verifier != null && runtime.nanoTime() - trialEndNanos < 0;
   }
 
   /** Begins a trial and returns true, unless another member's trial is running. */
@@ -104,7 +107,7 @@ public final class ServingRecord {
 
   public synchronized void renewTrial(String by) {
     if (by.equals(verifier)) {
-      trialEndNanos = System.nanoTime() + TRIAL_LEASE.toNanos();
+      trialEndNanos = runtime.nanoTime() + TRIAL_LEASE.toNanos();
     }
   }
 

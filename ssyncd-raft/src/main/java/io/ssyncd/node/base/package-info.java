@@ -1,7 +1,6 @@
 /**
- * Shared infrastructure of a member: threads, backoff, log proposals, the data directory, and the
- * check that stops a deposed leader's writes. Internal API. Start with {@link NodeLoop} and {@link
- * Proposer}.
+ * Shared infrastructure of a member: log proposals, the data directory, and the check that stops a
+ * deposed leader's writes. Internal API. Start with {@link Proposer}.
  */
 @NullMarked
 package io.ssyncd.node.base;

@@ -1,6 +1,7 @@
 package io.ssyncd.node.clock;
 
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -34,16 +35,21 @@ public final class ClockAdjustedTableView implements TableView {
    * @param aheadMs supplies how far the clock that timestamped the records is ahead of this host's
    *     clock
    */
-  public ClockAdjustedTableView(TableView table, LongSupplier aheadMs) {
-    this(table, aheadMs, HostClock.system());
+  public ClockAdjustedTableView(MemberRuntime runtime, TableView table, LongSupplier aheadMs) {
+    this(runtime, table, aheadMs, runtime.hostClock());
   }
 
-  ClockAdjustedTableView(TableView table, LongSupplier aheadMs, HostClock clock) {
-    this(() -> table, aheadMs, clock, /* lastKnown= */ false);
+  ClockAdjustedTableView(
+      MemberRuntime runtime, TableView table, LongSupplier aheadMs, HostClock clock) {
+    this(runtime, () -> table, aheadMs, clock, /* lastKnown= */ false);
   }
 
   private ClockAdjustedTableView(
-      Supplier<TableView> table, LongSupplier aheadMs, HostClock clock, boolean lastKnown) {
+      MemberRuntime runtime,
+      Supplier<TableView> table,
+      LongSupplier aheadMs,
+      HostClock clock,
+      boolean lastKnown) {
     this.clock = clock;
     this.table = table;
     this.aheadMs = aheadMs;
@@ -51,8 +57,10 @@ public final class ClockAdjustedTableView implements TableView {
   }
 
   /** Creates a last-known view of whichever state the supplier returns at each access. */
-  public static TableView ofLastKnown(Supplier<TableView> table, LongSupplier aheadMs) {
-    return new ClockAdjustedTableView(table, aheadMs, HostClock.system(), /* lastKnown= */ true);
+  public static TableView ofLastKnown(
+      MemberRuntime runtime, Supplier<TableView> table, LongSupplier aheadMs) {
+    return new ClockAdjustedTableView(
+        runtime, table, aheadMs, runtime.hostClock(), /* lastKnown= */ true);
   }
 
   @Override
@@ -113,8 +121,8 @@ public final class ClockAdjustedTableView implements TableView {
    * because they already come from the leader's clock. Only the stored times of operators' {@code
    * clear} and {@code purge} commands are converted to this host's clock.
    */
-  public static TableView createForLeader(TableView table) {
-    return new ClockAdjustedTableView(table, () -> 0);
+  public static TableView createForLeader(MemberRuntime runtime, TableView table) {
+    return new ClockAdjustedTableView(runtime, table, () -> 0);
   }
 
   @Override

@@ -2,7 +2,8 @@ package io.ssyncd.node.clock;
 
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -22,6 +23,7 @@ import org.slf4j.LoggerFactory;
 public final class ClockChangeTimestampConverter {
   private static final Logger log = LoggerFactory.getLogger(ClockChangeTimestampConverter.class);
 
+  private final MemberRuntime runtime;
   private final TableView table;
   private final LeaderClockOffset clock;
   private final LeaderTerm leaderTerm;
@@ -36,12 +38,14 @@ public final class ClockChangeTimestampConverter {
    * @param drained supplies a future that completes when the queued changes are committed
    */
   public ClockChangeTimestampConverter(
+      MemberRuntime runtime,
       TableView table,
       LeaderClockOffset clock,
       LeaderTerm leaderTerm,
       Intake intake,
       Supplier<CompletableFuture<Void>> drained,
       NodeLoop loop) {
+    this.runtime = runtime;
     this.table = table;
     this.clock = clock;
     this.leaderTerm = leaderTerm;
@@ -51,7 +55,7 @@ public final class ClockChangeTimestampConverter {
   }
 
   public TableView replicatedStateInLocalTime() {
-    return new ClockAdjustedTableView(table, clock::leaderClockAheadOfLocalMs);
+    return new ClockAdjustedTableView(runtime, table, clock::leaderClockAheadOfLocalMs);
   }
 
   /**

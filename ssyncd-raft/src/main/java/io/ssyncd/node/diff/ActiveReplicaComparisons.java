@@ -2,6 +2,7 @@ package io.ssyncd.node.diff;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableListener;
 import java.time.Duration;
@@ -24,15 +25,21 @@ final class ActiveReplicaComparisons implements TableListener {
 
   private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(1);
 
+  private final MemberRuntime runtime;
   private final SessionTable table;
   private final Map<UUID, ActiveComparison> comparisons = new LinkedHashMap<>();
 
   private static final class ActiveComparison {
-    private long usedNanos = System.nanoTime();
+    private long usedNanos;
     private @Nullable ReplicatedStateCopy frozen;
+
+    ActiveComparison(MemberRuntime runtime) {
+      this.usedNanos = runtime.nanoTime();
+    }
   }
 
-  ActiveReplicaComparisons(SessionTable table) {
+  ActiveReplicaComparisons(MemberRuntime runtime, SessionTable table) {
+    this.runtime = runtime;
     this.table = table;
   }
 
@@ -46,7 +53,7 @@ final class ActiveReplicaComparisons implements TableListener {
     if (!comparisons.containsKey(comparisonId) && comparisons.size() == MAX_COMPARISONS) {
       return false;
     }
-    comparisons.computeIfAbsent(comparisonId, unused -> new ActiveComparison());
+    comparisons.computeIfAbsent(comparisonId, unused -> new ActiveComparison(runtime));
     return true;
   }
 
@@ -64,7 +71,7 @@ final class ActiveReplicaComparisons implements TableListener {
     if (known == null) {
       return null;
     }
-    known.usedNanos = System.nanoTime();
+    known.usedNanos = runtime.nanoTime();
     return known.frozen;
   }
 
@@ -74,7 +81,7 @@ final class ActiveReplicaComparisons implements TableListener {
 
   /** Releases the copies that have been unused for a minute. Call periodically. */
   synchronized void releaseExpiredComparisons() {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     comparisons.values().removeIf(each -> now - each.usedNanos > IDLE_TIMEOUT.toNanos());
   }
 

@@ -3,6 +3,7 @@ package io.ssyncd.node.diff;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.RecordCodec;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Interner;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -21,7 +22,6 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Runs one comparison of two members' replicated state, on the member that received the operator's
@@ -33,6 +33,7 @@ final class ReplicaComparison {
 
   private static final long POLL_MS = 20;
 
+  private final MemberRuntime runtime;
   private final UUID request;
   private final String first;
   private final String second;
@@ -53,7 +54,13 @@ final class ReplicaComparison {
    * @param maxRecords the maximum number of differing records to list
    */
   ReplicaComparison(
-      UUID request, String first, String second, int maxRecords, RequestSender sender) {
+      MemberRuntime runtime,
+      UUID request,
+      String first,
+      String second,
+      int maxRecords,
+      RequestSender sender) {
+    this.runtime = runtime;
     this.request = request;
     this.first = first;
     this.second = second;
@@ -236,7 +243,7 @@ final class ReplicaComparison {
    */
   private DataInputStream sendWithRetry(String member, DiffRequest diffRequest)
       throws IOException, LogUnavailableException, InterruptedException {
-    long until = System.nanoTime() + CATCH_UP_TIMEOUT.toNanos();
+    long until = runtime.nanoTime() + CATCH_UP_TIMEOUT.toNanos();
     while (true) {
       DataInputStream from =
           new DataInputStream(new ByteArrayInputStream(sender.send(member, diffRequest)));
@@ -244,14 +251,14 @@ final class ReplicaComparison {
       if (status == DiffRequestHandler.OK) {
         return from;
       }
-      if (status != DiffRequestHandler.WAIT || System.nanoTime() - until >= 0) {
+      if (status != DiffRequestHandler.WAIT || runtime.nanoTime() - until >= 0) {
         throw new LogUnavailableException(
             member
                 + (status == DiffRequestHandler.WAIT
                     ? " did not catch up with the Raft log in time for the comparison."
                     : " no longer holds the data for this comparison. Run the command again."));
       }
-      TimeUnit.MILLISECONDS.sleep(POLL_MS);
+      runtime.sleep(Duration.ofMillis(POLL_MS));
     }
   }
 }

@@ -4,16 +4,15 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableListener;
+import java.time.Duration;
 import java.util.UUID;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 
@@ -31,12 +30,13 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   private static final int MAX_WAITING = 16;
   private static final int RESPONSE_TIMEOUT_SECONDS = 10;
 
+  private final MemberRuntime runtime;
   private final ReplicatedLog raft;
   private final String self;
   private final Function<byte[], ? extends CompletableFuture<?>> propose;
   private final ActiveReplicaComparisons tables;
   private final DiffRequestHandler requestHandler;
-  private final ThreadPoolExecutor thread;
+  private final ExecutorService thread;
 
   /**
    * Creates an instance that receives no remote requests until {@link #begin} is called.
@@ -58,20 +58,23 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
       SessionTable table,
       String self,
       Function<byte[], ? extends CompletableFuture<?>> propose) {
+    this(MemberRuntime.system(), raft, table, self, propose);
+  }
+
+  /** Creates the service on a member's own runtime, whose type is not part of the public API. */
+  public TableDiffs(
+      MemberRuntime runtime,
+      ReplicatedLog raft,
+      SessionTable table,
+      String self,
+      Function<byte[], ? extends CompletableFuture<?>> propose) {
+    this.runtime = runtime;
     this.raft = raft;
     this.self = self;
     this.propose = propose;
-    this.tables = new ActiveReplicaComparisons(table);
+    this.tables = new ActiveReplicaComparisons(runtime, table);
     this.requestHandler = new DiffRequestHandler(tables);
-    this.thread =
-        new ThreadPoolExecutor(
-            1,
-            1,
-            5,
-            TimeUnit.SECONDS,
-            new ArrayBlockingQueue<>(MAX_WAITING),
-            Threads.daemonFactory("ssyncd-diff-" + self));
-    thread.allowCoreThreadTimeOut(true);
+    this.thread = runtime.newPool("ssyncd-diff-" + self, 1, MAX_WAITING);
   }
 
   /**
@@ -150,9 +153,9 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
               + maxRecords
               + ".");
     }
-    UUID request = UUID.randomUUID();
+    UUID request = runtime.newId();
     ReplicaComparison comparison =
-        new ReplicaComparison(request, first, second, maxRecords, this::sendRequest);
+        new ReplicaComparison(runtime, request, first, second, maxRecords, this::sendRequest);
     try {
       comparison.prepareBothMembersForComparison();
       commitComparisonRequestToLog(request);
@@ -182,10 +185,10 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
         member + " did not respond");
   }
 
-  private static <T> T awaitResponse(CompletableFuture<T> response, String failureMessage)
+  private <T> T awaitResponse(CompletableFuture<T> response, String failureMessage)
       throws LogUnavailableException, InterruptedException {
     try {
-      return response.get(RESPONSE_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+      return runtime.await(response, Duration.ofSeconds(RESPONSE_TIMEOUT_SECONDS));
     } catch (ExecutionException e) {
       Throwable cause = e.getCause() == null ? e : e.getCause();
       throw new LogUnavailableException(failureMessage + ": " + cause.getMessage(), cause);

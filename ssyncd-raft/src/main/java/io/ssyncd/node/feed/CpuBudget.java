@@ -1,5 +1,7 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.node.runtime.MemberRuntime;
+
 /**
  * Limits background work to a percentage of one CPU core by enforcing a proportional pause after
  * each task. Thread-safe.
@@ -10,12 +12,14 @@ final class CpuBudget {
 
   private final int percent;
   private final long[] spent = new long[WINDOW_SECONDS];
-  private final long beganNanos = System.nanoTime();
+  private final long beganNanos;
   private long second;
-  private long nextAllowedNanos = beganNanos;
+  private long nextAllowedNanos;
 
   /** Creates a budget that allows the given percentage of one core, averaged over many tasks. */
-  CpuBudget(int percent) {
+  CpuBudget(MemberRuntime runtime, int percent) {
+    this.beganNanos = runtime.nanoTime();
+    this.nextAllowedNanos = beganNanos;
     this.percent = percent;
   }
 

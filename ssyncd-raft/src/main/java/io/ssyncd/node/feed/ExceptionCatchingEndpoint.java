@@ -2,6 +2,7 @@ package io.ssyncd.node.feed;
 
 import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import java.io.IOException;
 import java.util.function.Consumer;
@@ -25,6 +26,7 @@ final class ExceptionCatchingEndpoint {
    */
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
 
+  private final MemberRuntime runtime;
   private final Feed feed;
   private final @Nullable Endpoint endpoint;
 
@@ -38,7 +40,8 @@ final class ExceptionCatchingEndpoint {
    * @param endpoint the plug-in object that accesses the proxy or kernel tables, or null if it
    *     could not be opened
    */
-  ExceptionCatchingEndpoint(Feed feed, @Nullable Endpoint endpoint) {
+  ExceptionCatchingEndpoint(MemberRuntime runtime, Feed feed, @Nullable Endpoint endpoint) {
+    this.runtime = runtime;
     this.feed = feed;
     this.endpoint = endpoint;
   }
@@ -95,7 +98,7 @@ final class ExceptionCatchingEndpoint {
   }
 
   void logInternalError(Throwable error) {
-    long occurrences = internalErrors.toSay(System.nanoTime());
+    long occurrences = internalErrors.toSay(runtime.nanoTime());
     if (occurrences > 0) {
       log.error(
           "{}: Internal error while reading or writing records ({} occurrences since the last"

@@ -5,9 +5,10 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.CancellableTask;
-import io.ssyncd.node.base.NodeLoop;
-import io.ssyncd.node.base.TaskQueue;
+import io.ssyncd.node.runtime.CancellableTask;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
+import io.ssyncd.node.runtime.TaskQueue;
 import io.ssyncd.session.Feed;
 import java.io.IOException;
 import java.time.Duration;
@@ -55,6 +56,7 @@ public final class FeedWriter {
     T apply(Endpoint endpoint) throws IOException, InterruptedException;
   }
 
+  private final MemberRuntime runtime;
   private final Feed feed;
   private final ExceptionCatchingEndpoint endpoint;
   private final LocalFeed local;
@@ -69,7 +71,12 @@ public final class FeedWriter {
    * @param timeout a write is interrupted after this time, which includes its wait in the queue
    */
   FeedWriter(
-      LocalFeed local, ExceptionCatchingEndpoint endpoint, NodeLoop timer, Duration timeout) {
+      MemberRuntime runtime,
+      LocalFeed local,
+      ExceptionCatchingEndpoint endpoint,
+      NodeLoop timer,
+      Duration timeout) {
+    this.runtime = runtime;
     this.feed = local.feed();
     this.endpoint = endpoint;
     this.local = local;
@@ -78,7 +85,8 @@ public final class FeedWriter {
     this.timer = timer;
     this.timeout = timeout;
     this.tasks =
-        new TaskQueue(feed.toString(), "ssyncd-write-" + feed.kind().word() + "-" + feed.name());
+        new TaskQueue(
+            runtime, feed.toString(), "ssyncd-write-" + feed.kind().word() + "-" + feed.name());
   }
 
   /**
@@ -131,11 +139,11 @@ public final class FeedWriter {
     if (local.isProxyEmptyAfterRestart()) {
       backlog.markAllRecordsUnwritten();
     }
-    UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(System.nanoTime());
+    UnwrittenRecordEstimator.BacklogAtWriteStart write = backlog.onWriteStarted(runtime.nanoTime());
     try {
       List<ScopeReport> reports = List.copyOf(end.sink().write(order));
       long records = reports.stream().mapToLong(ScopeReport::applied).sum();
-      backlog.onWriteSucceeded(write, records, System.nanoTime());
+      backlog.onWriteSucceeded(write, records, runtime.nanoTime());
       return reports;
     } finally {
       backlog.onWriteEnded();
@@ -165,7 +173,7 @@ public final class FeedWriter {
     if (cancelled || trigger == WriteTrigger.OPERATOR) {
       health.onWriteAborted(write, text);
     } else if (trigger == WriteTrigger.STANDBY_SYNC && error instanceof IOException) {
-      health.onRoutineWriteFailed(write, text, System.nanoTime());
+      health.onRoutineWriteFailed(write, text, runtime.nanoTime());
     } else {
       health.onWriteFailed(write, text);
     }
@@ -191,7 +199,7 @@ public final class FeedWriter {
   /** Returns whether a write is in progress or finished within the given time. */
   boolean hasWriteActivityWithin(Duration window) {
     Instant last = health.status().lastWrite();
-    return tasks.isBusy() || (last != null && last.plus(window).isAfter(Instant.now()));
+    return tasks.isBusy() || (last != null && last.plus(window).isAfter(runtime.now()));
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -25,6 +26,7 @@ public final class FollowerTrafficDetector {
   private static final Duration WINDOW = Duration.ofSeconds(10);
   private static final int WINDOWS = 3;
 
+  private final MemberRuntime runtime;
   private final Duration window;
   private final Map<Feed, TrafficSample> samples = new HashMap<>();
   private long lastSampleNanos;
@@ -32,13 +34,14 @@ public final class FollowerTrafficDetector {
 
   private record TrafficSample(long eventCount, int consecutiveWindowsWithTraffic) {}
 
-  public FollowerTrafficDetector() {
-    this(WINDOW);
+  public FollowerTrafficDetector(MemberRuntime runtime) {
+    this(runtime, WINDOW);
   }
 
-  FollowerTrafficDetector(Duration window) {
+  FollowerTrafficDetector(MemberRuntime runtime, Duration window) {
+    this.runtime = runtime;
     this.window = window;
-    this.lastSampleNanos = System.nanoTime();
+    this.lastSampleNanos = runtime.nanoTime();
   }
 
   public @Nullable Warning warning() {
@@ -55,7 +58,7 @@ public final class FollowerTrafficDetector {
       warning = null;
       return;
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (now - lastSampleNanos < window.toNanos()) {
       return;
     }

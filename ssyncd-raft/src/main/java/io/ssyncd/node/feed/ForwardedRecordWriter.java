@@ -7,8 +7,9 @@ import io.ssyncd.node.FencedException;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -38,6 +39,7 @@ final class ForwardedRecordWriter {
 
   private static final Duration THROTTLE_POLL = Duration.ofSeconds(1);
 
+  private final MemberRuntime runtime;
   private final LocalFeed local;
   private final ForwardedSessionWriteThrottle throttle;
   private final LeaderTerm leaderTerm;
@@ -58,15 +60,17 @@ final class ForwardedRecordWriter {
    *     replicated records to this proxy or these kernel tables
    */
   ForwardedRecordWriter(
+      MemberRuntime runtime,
       LocalFeed local,
       LeaderTerm leaderTerm,
       TableView table,
       NodeLoop loop,
       Backoff retry,
       BooleanSupplier initialWriteDone) {
+    this.runtime = runtime;
     this.local = local;
     this.throttle =
-        new ForwardedSessionWriteThrottle(local.countChangesCausedByClients(), System.nanoTime());
+        new ForwardedSessionWriteThrottle(local.countChangesCausedByClients(), runtime.nanoTime());
     this.leaderTerm = leaderTerm;
     this.table = table;
     this.loop = loop;
@@ -145,7 +149,7 @@ final class ForwardedRecordWriter {
     return local.feed().kind().isProxy()
         && !local.changeForwardingSwitch().isVipLocationKnown()
         && !isFull()
-        && !throttle.mayWriteNow(local.countChangesCausedByClients(), System.nanoTime());
+        && !throttle.mayWriteNow(local.countChangesCausedByClients(), runtime.nanoTime());
   }
 
   private void retryThrottledWrite() {
@@ -156,7 +160,7 @@ final class ForwardedRecordWriter {
   /** Writes the records with the given keys and returns how long the write took. */
   private Duration writeAndMeasureDuration(Endpoint endpoint, Set<SessionKey> keys)
       throws IOException, InterruptedException {
-    long began = System.nanoTime();
+    long began = runtime.nanoTime();
     try {
       endpoint
           .sink()
@@ -164,7 +168,7 @@ final class ForwardedRecordWriter {
     } catch (FencedException e) {
       throw new IOException(e.getMessage(), e);
     }
-    return Duration.ofNanos(System.nanoTime() - began);
+    return Duration.ofNanos(runtime.nanoTime() - began);
   }
 
   private WriteOrder createWriteOrder(Set<SessionKey> keys) {

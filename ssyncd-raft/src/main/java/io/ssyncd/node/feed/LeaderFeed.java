@@ -3,21 +3,21 @@ package io.ssyncd.node.feed;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.CancellableTask;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.ClockChangeTimestampConverter;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestBatcher;
+import io.ssyncd.node.runtime.CancellableTask;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,6 +39,7 @@ public final class LeaderFeed {
    */
   private static final int MISMATCH_RETRIES = 1;
 
+  private final MemberRuntime runtime;
   private final LocalFeed local;
   private final LeaderTerm leaderTerm;
   private final IngestBatcher ingest;
@@ -96,6 +97,7 @@ public final class LeaderFeed {
    *     restarted
    */
   public LeaderFeed(
+      MemberRuntime runtime,
       LocalFeed local,
       LeaderTerm leaderTerm,
       IngestBatcher ingest,
@@ -104,6 +106,7 @@ public final class LeaderFeed {
       TableView table,
       ClockChangeTimestampConverter rebase,
       Runnable onPhaseChange) {
+    this.runtime = runtime;
     this.local = local;
     this.leaderTerm = leaderTerm;
     this.ingest = ingest;
@@ -116,7 +119,9 @@ public final class LeaderFeed {
     this.intake =
         new FeedIntake(
             local.feed().toString(),
-            local.feed().kind().isProxy() ? table : ClockAdjustedTableView.createForLeader(table),
+            local.feed().kind().isProxy()
+                ? table
+                : ClockAdjustedTableView.createForLeader(runtime, table),
             FeedIntake.MAX_KEYS,
             local.counters(),
             ingest::onChangesQueued,
@@ -125,6 +130,7 @@ public final class LeaderFeed {
     this.rebase = rebase;
     this.merged =
         new ForwardedRecordWriter(
+            runtime,
             local,
             leaderTerm,
             localTimeTable,
@@ -160,7 +166,7 @@ public final class LeaderFeed {
         || phase == PromotionPhase.WRITTEN
         || phase == PromotionPhase.INGESTING
         || phase != PromotionPhase.WAITING
-            && System.nanoTime() - writeStartNanos > timeout.toNanos();
+            && runtime.nanoTime() - writeStartNanos > timeout.toNanos();
   }
 
   /**
@@ -180,7 +186,7 @@ public final class LeaderFeed {
 
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
-      writeStartNanos = System.nanoTime();
+      writeStartNanos = runtime.nanoTime();
       intake.setRecordFilter(record -> local.correctIfProvisional(record, intake.table()));
       if (!local.isActiveActive()) {
         // Otherwise StandbySyncScheduler serves the requests, whatever this member's role is.
@@ -346,15 +352,13 @@ public final class LeaderFeed {
     local.stopIngest();
     local.backlog().markAllRecordsUnwritten();
     phase = PromotionPhase.RETRYING;
-    Duration pause = restartBackoff.nextDelay(System.nanoTime());
+    Duration pause = restartBackoff.nextDelay(runtime.nanoTime());
     log.info(
         "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
             + " process.",
         feed());
     CompletableFuture<Void> committed =
-        ingest
-            .whenDrained(intake)
-            .completeOnTimeout(null, tuning.drainTimeout().toMillis(), TimeUnit.MILLISECONDS);
+        runtime.completeOnTimeout(ingest.whenDrained(intake), null, tuning.drainTimeout());
     var unused = committed.thenRun(() -> loop.schedule(pause, this::retryWrite));
     onPhaseChange.run();
   }

@@ -1,12 +1,13 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.RecordImport;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.QueuedRecordImport;
 import io.ssyncd.node.ingest.RecordLimiter;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
@@ -27,6 +28,7 @@ import java.util.function.Function;
  * most {@code promotion.deadline}.
  */
 public final class LeaderFeeds {
+  private final MemberRuntime runtime;
   private final List<Kind> order;
   private final Duration kindTimeout;
   private final IngestBatcher ingest;
@@ -43,6 +45,7 @@ public final class LeaderFeeds {
    * @param feedFactory creates the object that replicates one farm or record kind during this term
    */
   public LeaderFeeds(
+      MemberRuntime runtime,
       List<Kind> order,
       Duration kindTimeout,
       IngestBatcher ingest,
@@ -50,6 +53,7 @@ public final class LeaderFeeds {
       NodeLoop loop,
       Function<LocalFeed, LeaderFeed> feedFactory,
       List<LocalFeed> feeds) {
+    this.runtime = runtime;
     this.order = order;
     this.kindTimeout = kindTimeout;
     this.ingest = ingest;
@@ -164,7 +168,7 @@ public final class LeaderFeeds {
 
   /** Starts an import of external records. The import ends with this leader's term. */
   public RecordImport beginRecordImport(String name, TableView table) {
-    return new QueuedRecordImport(name, table, ingest);
+    return new QueuedRecordImport(runtime, name, table, ingest);
   }
 
   /**

@@ -4,6 +4,7 @@ import io.ssyncd.node.Figure;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.SessionRecord;
 import java.time.Duration;
@@ -65,11 +66,12 @@ public final class LocalChangeForwardingSwitch {
     INGESTING
   }
 
+  private final MemberRuntime runtime;
   private final LocalFeed local;
   private volatile @Nullable ForwardingQueue queue;
   private LocalChangeCaptureMode mode = LocalChangeCaptureMode.STOPPED;
   private LongSupplier unwrittenMerges = () -> 0;
-  private long lastDrainedNanos = System.nanoTime();
+  private long lastDrainedNanos;
   private boolean vipKnown;
 
   /**
@@ -79,9 +81,12 @@ public final class LocalChangeForwardingSwitch {
    */
   private long sinceMs;
 
-  private long neededUntilNanos = System.nanoTime();
+  private long neededUntilNanos;
 
-  LocalChangeForwardingSwitch(LocalFeed local) {
+  LocalChangeForwardingSwitch(MemberRuntime runtime, LocalFeed local) {
+    this.runtime = runtime;
+    this.lastDrainedNanos = runtime.nanoTime();
+    this.neededUntilNanos = runtime.nanoTime();
     this.local = local;
   }
 
@@ -103,7 +108,7 @@ public final class LocalChangeForwardingSwitch {
     if (to == null || mode == LocalChangeCaptureMode.INGESTING) {
       return;
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (vip.holdsVip()
         || vip.becameVrrpMasterWithin(STARTUP_REPORT_WINDOW)
         || local.feed().kind().isHeldByProcess()) {
@@ -166,7 +171,7 @@ public final class LocalChangeForwardingSwitch {
       mode = LocalChangeCaptureMode.STOPPED;
       local.invokeEndpoint(end -> end.source().stop());
     } else {
-      neededUntilNanos = System.nanoTime() + LINGER.toNanos();
+      neededUntilNanos = runtime.nanoTime() + LINGER.toNanos();
       startStandbyMode(to);
     }
   }
@@ -179,7 +184,7 @@ public final class LocalChangeForwardingSwitch {
 
   private void switchMode(LocalChangeCaptureMode next) {
     if (mode == LocalChangeCaptureMode.STOPPED) {
-      HostClock clock = HostClock.system();
+      HostClock clock = runtime.hostClock();
       long nowMs = local.feed().kind().isProxy() ? clock.clusterTimeMillis() : clock.millis();
       sinceMs = nowMs - STARTUP_REPORT_WINDOW.toMillis();
     }

@@ -6,10 +6,11 @@ import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
@@ -61,6 +62,7 @@ public final class LocalFeed {
   private static final SessionSource.SourceStatus DISCONNECTED =
       new SessionSource.SourceStatus(/* connected= */ false, 0, 0, List.of());
 
+  private final MemberRuntime runtime;
   private final Feed feed;
   private final ClientChangeCounter clientChanges =
       new ClientChangeCounter(this::countChangesCausedByRequests);
@@ -71,9 +73,9 @@ public final class LocalFeed {
   private final UnwrittenRecordEstimator backlog;
   private final FeedWriter writer;
   private final FeedReadiness readiness = new FeedReadiness(this);
-  private final LocalChangeForwardingSwitch standby = new LocalChangeForwardingSwitch(this);
-  private long comparedNanos = System.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
-  private final long openedNanos = System.nanoTime();
+  private final LocalChangeForwardingSwitch standby;
+  private long comparedNanos;
+  private final long openedNanos;
   private volatile boolean ingesting;
 
   /**
@@ -83,20 +85,25 @@ public final class LocalFeed {
    * @param writeTimeout the timeout of a write, including its time in the queue
    */
   LocalFeed(
+      MemberRuntime runtime,
       Feed feed,
       @Nullable Endpoint endpoint,
       @Nullable String openError,
       NodeLoop timer,
       Duration writeTimeout,
       IngestQueueCounters counters) {
+    this.runtime = runtime;
+    this.standby = new LocalChangeForwardingSwitch(runtime, this);
+    this.comparedNanos = runtime.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
+    this.openedNanos = runtime.nanoTime();
     this.feed = feed;
-    this.endpoint = new ExceptionCatchingEndpoint(feed, endpoint);
+    this.endpoint = new ExceptionCatchingEndpoint(runtime, feed, endpoint);
     this.openError = openError;
     this.counters = counters;
-    this.health = new SinkWriteHealthTracker(feed);
+    this.health = new SinkWriteHealthTracker(runtime, feed);
     this.backlog = new UnwrittenRecordEstimator(feed);
 
-    this.writer = new FeedWriter(this, this.endpoint, timer, writeTimeout);
+    this.writer = new FeedWriter(runtime, this, this.endpoint, timer, writeTimeout);
   }
 
   public Feed feed() {
@@ -200,7 +207,7 @@ public final class LocalFeed {
     }
     List<Warning> all = new ArrayList<>();
     Stream.ofNullable(health.failedOrPartialWriteWarning()).forEach(all::add);
-    if (counters.hasDroppedOversizedChangeWithin(OVERSIZE_WARNING_DURATION, System.nanoTime())) {
+    if (counters.hasDroppedOversizedChangeWithin(OVERSIZE_WARNING_DURATION, runtime.nanoTime())) {
       all.add(
           RecordWarning.UNFIT_CHANGES.createWarning(
               feed
@@ -301,7 +308,7 @@ public final class LocalFeed {
     return !now.connected()
         && (!endpoint.isOpen()
             || !now.warnings().isEmpty()
-            || System.nanoTime() - openedNanos >= CONNECT_GRACE.toNanos());
+            || runtime.nanoTime() - openedNanos >= CONNECT_GRACE.toNanos());
   }
 
   /**

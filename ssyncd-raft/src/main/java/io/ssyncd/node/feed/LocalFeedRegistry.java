@@ -5,11 +5,12 @@ import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -67,6 +68,7 @@ public final class LocalFeedRegistry implements HostRecords {
 
   private static final Logger log = LoggerFactory.getLogger(LocalFeedRegistry.class);
 
+  private final MemberRuntime runtime;
   private volatile List<Feed> configured;
   private final Supplier<TableView> table;
   private final NodeLoop loop;
@@ -116,6 +118,7 @@ public final class LocalFeedRegistry implements HostRecords {
    * @param promotionKinds the record kinds that a new leader restores to its proxies and kernel
    */
   public LocalFeedRegistry(
+      MemberRuntime runtime,
       List<Feed> configured,
       Supplier<TableView> table,
       NodeLoop loop,
@@ -123,6 +126,7 @@ public final class LocalFeedRegistry implements HostRecords {
       Collection<Kind> promotionKinds,
       List<EndpointFactory> factories,
       FeedStartStopListener listener) {
+    this.runtime = runtime;
     this.configured = configured;
     this.table = table;
     this.loop = loop;
@@ -237,7 +241,7 @@ public final class LocalFeedRegistry implements HostRecords {
   /** Returns whether a client has recently changed a session in one of this host's proxies. */
   public boolean hasRecentClientTraffic() {
     return publishedFeeds.stream()
-        .anyMatch(local -> local.readiness().hasRecentClientTraffic(System.nanoTime()));
+        .anyMatch(local -> local.readiness().hasRecentClientTraffic(runtime.nanoTime()));
   }
 
   /**
@@ -339,12 +343,13 @@ public final class LocalFeedRegistry implements HostRecords {
       }
     }
     return new LocalFeed(
+        runtime,
         feed,
         endpoint,
         refusal,
         loop,
         writeTimeout,
-        counters.computeIfAbsent(feed, unused -> new IngestQueueCounters()));
+        counters.computeIfAbsent(feed, unused -> new IngestQueueCounters(runtime)));
   }
 
   /**

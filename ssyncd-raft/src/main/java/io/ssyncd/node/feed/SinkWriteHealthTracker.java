@@ -5,6 +5,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
@@ -38,13 +39,14 @@ public final class SinkWriteHealthTracker {
 
   private static final Logger log = LoggerFactory.getLogger(SinkWriteHealthTracker.class);
 
+  private final MemberRuntime runtime;
   private final Feed feed;
   private final ReloadGrace reloadGrace;
   private final RepeatedFailure frequentRefusals = new RepeatedFailure();
   private SinkState state = SinkState.IDLE;
 
   /** The time of the last state change. */
-  private Instant since = Instant.now();
+  private Instant since;
 
   /** The time at which the last write completed; null if none has. */
   private @Nullable Instant lastWrite;
@@ -66,7 +68,7 @@ public final class SinkWriteHealthTracker {
    */
   private @Nullable Object promotionWrite;
 
-  private long reviewedNanos = System.nanoTime() - RECHECK_INTERVAL.toNanos();
+  private long reviewedNanos;
 
   /**
    * The record that {@link #hasRecordUnusedSince} found last. While it stays unused, no other
@@ -74,7 +76,10 @@ public final class SinkWriteHealthTracker {
    */
   private volatile @Nullable SessionKey lastUnusedKey;
 
-  SinkWriteHealthTracker(Feed feed) {
+  SinkWriteHealthTracker(MemberRuntime runtime, Feed feed) {
+    this.runtime = runtime;
+    this.since = runtime.now();
+    this.reviewedNanos = runtime.nanoTime() - RECHECK_INTERVAL.toNanos();
     this.feed = feed;
     this.reloadGrace = new ReloadGrace(feed);
   }
@@ -85,7 +90,7 @@ public final class SinkWriteHealthTracker {
     }
     if (next != state) {
       state = next;
-      since = Instant.now();
+      since = runtime.now();
     }
   }
 
@@ -122,7 +127,7 @@ public final class SinkWriteHealthTracker {
       return;
     }
     reports = fullWrite ? newReports : mergeWithEarlierReports(newReports);
-    lastWrite = Instant.now();
+    lastWrite = runtime.now();
     lastError = null;
     reloadGrace.onProblemEnded();
     writes++;
@@ -153,7 +158,7 @@ public final class SinkWriteHealthTracker {
     }
     if (!reasons.isEmpty() && !reasons.equals(loggedReasons)) {
       // HAProxy is written at every commit, and each write can have other refusals.
-      if (feed.kind().isWrittenOnCommit() && frequentRefusals.toSay(System.nanoTime()) == 0) {
+      if (feed.kind().isWrittenOnCommit() && frequentRefusals.toSay(runtime.nanoTime()) == 0) {
         return;
       }
       long count = countUnrestoredRecords();

@@ -11,8 +11,9 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.CancellableTask;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.CancellableTask;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.Feed;
@@ -70,6 +71,7 @@ public final class StandbySyncScheduler implements TableListener {
    */
   private static final Duration RETRY_MAX = Duration.ofSeconds(5);
 
+  private final MemberRuntime runtime;
   private volatile NodeConfig.Materialise config;
   private final String self;
   private final TableView table;
@@ -88,12 +90,14 @@ public final class StandbySyncScheduler implements TableListener {
    * @param vip supplies the VIP's location, if known
    */
   public StandbySyncScheduler(
+      MemberRuntime runtime,
       NodeConfig config,
       TableView table,
       LocalFeedRegistry feeds,
       NodeLoop loop,
       BooleanSupplier caughtUp,
       Supplier<VipWatch> vip) {
+    this.runtime = runtime;
     this.config = config.materialise();
     this.self = config.name();
     this.table = table;
@@ -101,7 +105,7 @@ public final class StandbySyncScheduler implements TableListener {
     this.loop = loop;
     this.caughtUp = caughtUp;
     this.vip = vip;
-    this.budget = new CpuBudget(this.config.cpuPercent());
+    this.budget = new CpuBudget(runtime, this.config.cpuPercent());
   }
 
   /**
@@ -124,7 +128,7 @@ public final class StandbySyncScheduler implements TableListener {
 
   public void reconfigure(NodeConfig.Materialise newSettings) {
     if (newSettings.cpuPercent() != config.cpuPercent()) {
-      budget = new CpuBudget(newSettings.cpuPercent());
+      budget = new CpuBudget(runtime, newSettings.cpuPercent());
     }
     config = newSettings;
     if (newSettings.isNone()) {
@@ -146,7 +150,7 @@ public final class StandbySyncScheduler implements TableListener {
             && leader != null
             && !leader.equals(self)
             && caughtUp.getAsBoolean();
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (state != NodeState.FOLLOWER) {
       lastLeaderNanos = now;
       feedSyncs.values().removeIf(feed -> !feed.localFeed().isActiveActive());
@@ -185,7 +189,7 @@ public final class StandbySyncScheduler implements TableListener {
     if (!mayWrite(feed.localFeed()) || feedSyncs.get(feed.feed()) != feed) {
       return;
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (isWrittenOnCommit(feed) && !isExemptFromCpuLimit(feed)) {
       // Offer the shared budget to all feeds. This one would otherwise use it up before each tick.
       feedSyncs.values().stream()
@@ -223,7 +227,8 @@ public final class StandbySyncScheduler implements TableListener {
     feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
     for (LocalFeed local : open) {
       if (mayWrite(local) && !feedSyncs.containsKey(local.feed())) {
-        feedSyncs.put(local.feed(), new StandbySyncTracker(local, new Backoff(RETRY, RETRY_MAX)));
+        feedSyncs.put(
+            local.feed(), new StandbySyncTracker(runtime, local, new Backoff(RETRY, RETRY_MAX)));
         local.setWriteRequestHandler(() -> loop.execute(() -> onWriteRequested(local)));
       }
     }
@@ -286,9 +291,9 @@ public final class StandbySyncScheduler implements TableListener {
                     loop.execute(
                         () -> {
                           if (isExemptFromCpuLimit(feed) || (fillsProxy && error == null)) {
-                            budget.recordUsageWithoutPause(write.cpuNanos(), System.nanoTime());
+                            budget.recordUsageWithoutPause(write.cpuNanos(), runtime.nanoTime());
                           } else {
-                            budget.recordUsage(write.cpuNanos(), System.nanoTime());
+                            budget.recordUsage(write.cpuNanos(), runtime.nanoTime());
                           }
                           feed.onWriteEnded(reports);
                           startWriteBetweenTicks(feed);
@@ -415,7 +420,7 @@ public final class StandbySyncScheduler implements TableListener {
   /** Returns the standby sync status, including its CPU usage. Thread-safe. */
   public FollowedSinks standbySyncStatus() {
     return new FollowedSinks(
-        budget.averageCoresUsedInLastMinute(System.nanoTime()),
+        budget.averageCoresUsedInLastMinute(runtime.nanoTime()),
         budget.limitInCores(),
         feedSyncs.values().stream().map(StandbySyncTracker::standbySyncStatus).toList());
   }
@@ -429,7 +434,7 @@ public final class StandbySyncScheduler implements TableListener {
 
   /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
   public @Nullable Warning syncLagWarning() {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     String paused =
         feedSyncs.values().stream()
             .flatMap(

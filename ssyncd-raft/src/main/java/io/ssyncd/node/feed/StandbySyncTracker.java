@@ -5,7 +5,8 @@ import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.CancellableTask;
+import io.ssyncd.node.runtime.CancellableTask;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -35,6 +36,7 @@ final class StandbySyncTracker {
    */
   private static final Duration FULL_SYNC_INTERVAL = Duration.ofMinutes(1);
 
+  private final MemberRuntime runtime;
   private final LocalFeed local;
   private final Backoff retry;
 
@@ -51,18 +53,18 @@ final class StandbySyncTracker {
   private long writtenChangeCount;
 
   /**
-   * The {@link System#nanoTime} at which a write of all records became necessary, or null once that
-   * write has finished. Such a write is necessary at startup, and after the proxy or the kernel has
-   * lost its records.
+   * The {@link MemberRuntime#nanoTime} at which a write of all records became necessary, or null
+   * once that write has finished. Such a write is necessary at startup, and after the proxy or the
+   * kernel has lost its records.
    */
-  private @Nullable Long initialSyncSinceNanos = System.nanoTime();
+  private @Nullable Long initialSyncSinceNanos;
 
   /** Whether the sink has requested a write since the last one started. */
   private boolean writeRequested;
 
   private long changeCountAtWriteStart;
 
-  private long lastWriteEndNanos = System.nanoTime();
+  private long lastWriteEndNanos;
 
   /**
    * The delay from {@link #lastWriteEndNanos} until the next attempt, or null if the last write
@@ -70,7 +72,7 @@ final class StandbySyncTracker {
    */
   private @Nullable Duration retryDelay = Duration.ZERO;
 
-  private long lastFullSyncNanos = System.nanoTime();
+  private long lastFullSyncNanos;
   private long writes;
   private long records;
   private volatile @Nullable String pauseReason;
@@ -89,7 +91,11 @@ final class StandbySyncTracker {
    *
    * @param retry the backoff after failed writes
    */
-  StandbySyncTracker(LocalFeed local, Backoff retry) {
+  StandbySyncTracker(MemberRuntime runtime, LocalFeed local, Backoff retry) {
+    this.runtime = runtime;
+    this.initialSyncSinceNanos = runtime.nanoTime();
+    this.lastWriteEndNanos = runtime.nanoTime();
+    this.lastFullSyncNanos = runtime.nanoTime();
     this.local = local;
     this.retry = retry;
   }
@@ -196,7 +202,7 @@ final class StandbySyncTracker {
       fullSyncNeeded = false;
       writeRequested = false;
     }
-    lastFullSyncNanos = scopes.isEmpty() ? System.nanoTime() : lastFullSyncNanos;
+    lastFullSyncNanos = scopes.isEmpty() ? runtime.nanoTime() : lastFullSyncNanos;
     WriteOrder order =
         proxyMayHaveClients
             ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, abortCheck)
@@ -238,7 +244,7 @@ final class StandbySyncTracker {
       retry.reset();
     }
     retryDelay = reports == null ? retry.nextDelay() : null;
-    lastWriteEndNanos = System.nanoTime();
+    lastWriteEndNanos = runtime.nanoTime();
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import java.time.Duration;
 import java.util.Arrays;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Estimates how many replicated records have not yet been written to a local proxy or kernel table,
  * and how long writing them would take. The estimate counts changes instead of comparing tables, so
  * its cost does not depend on the table's size. Thread-safe; times come from {@link
- * System#nanoTime}.
+ * MemberRuntime#nanoTime}.
  */
 final class UnwrittenRecordEstimator {
 

@@ -1,6 +1,7 @@
 package io.ssyncd.node.ingest;
 
 import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -20,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ForwardedRecordMerger {
   private final IngestBatcher ingest;
-  private final IngestQueueCounters counters = new IngestQueueCounters();
+  private final IngestQueueCounters counters;
   private final FeedIntake intake;
   private final TableView localTimeTable;
   private final HostRecords aliases;
@@ -33,7 +34,12 @@ public final class ForwardedRecordMerger {
    *     Pound service either by position in pound.cfg or by a stable ID (label).
    */
   public ForwardedRecordMerger(
-      TableView table, TableView localTimeTable, HostRecords aliases, IngestBatcher ingest) {
+      MemberRuntime runtime,
+      TableView table,
+      TableView localTimeTable,
+      HostRecords aliases,
+      IngestBatcher ingest) {
+    this.counters = new IngestQueueCounters(runtime);
     this.ingest = ingest;
     this.localTimeTable = localTimeTable;
     this.aliases = aliases;

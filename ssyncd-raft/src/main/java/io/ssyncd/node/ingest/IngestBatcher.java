@@ -9,10 +9,11 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,6 +45,7 @@ public final class IngestBatcher {
 
   private static final Logger log = LoggerFactory.getLogger(IngestBatcher.class);
 
+  private final MemberRuntime runtime;
   private final LeaderTerm leaderTerm;
   private final String member;
   private final Proposer proposer;
@@ -72,7 +74,7 @@ public final class IngestBatcher {
   private long sequence;
   private int roundRobinOffset;
   private boolean pollScheduled;
-  private long nextBatchNanos = System.nanoTime();
+  private long nextBatchNanos;
 
   private final List<DrainRequest> drains = new ArrayList<>();
 
@@ -105,6 +107,7 @@ public final class IngestBatcher {
    *     again
    */
   public IngestBatcher(
+      MemberRuntime runtime,
       LeaderTerm leaderTerm,
       String member,
       Proposer proposer,
@@ -116,6 +119,8 @@ public final class IngestBatcher {
       IngestCounters counters,
       Consumer<String> onFailure,
       Consumer<FeedIntake> onCapacityAvailable) {
+    this.runtime = runtime;
+    this.nextBatchNanos = runtime.nanoTime();
     this.leaderTerm = leaderTerm;
     this.member = member;
     this.proposer = proposer;
@@ -127,7 +132,7 @@ public final class IngestBatcher {
     this.onCapacityAvailable = onCapacityAvailable;
     this.backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMax());
     this.commitIntervalNanos = commitInterval.toNanos();
-    this.pauseTimer = new DeadlineTimer(thread::schedule, this::proposeNextBatch);
+    this.pauseTimer = thread.newTimer(this::proposeNextBatch);
     this.maxBatchBytes = Math.min(proposer.maxEntryBytes(), EntryCodec.MAX_ENTRY_BYTES);
     this.builder = new BatchBuilder(maxBatchBytes, EntryCodec.MAX_MUTATIONS);
   }
@@ -236,7 +241,7 @@ public final class IngestBatcher {
     if (ended || currentBatch != null) {
       return;
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (nextBatchNanos - now > 0 && drains.isEmpty() && !hasFullBatchQueued()) {
       // Mark the batch as scheduled, so that new changes do not wake this thread during the pause.
       batchScheduled.set(true);

@@ -1,5 +1,6 @@
 package io.ssyncd.node.ingest;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicLong;
 
@@ -8,12 +9,17 @@ import java.util.concurrent.atomic.AtomicLong;
  * started. Thread-safe.
  */
 public final class IngestQueueCounters {
+  private final MemberRuntime runtime;
   private final AtomicLong overflows = new AtomicLong();
   private final AtomicLong late = new AtomicLong();
   private final AtomicLong oversized = new AtomicLong();
   private final AtomicLong refused = new AtomicLong();
   private volatile int depth;
   private volatile long lastOversizedNanos;
+
+  public IngestQueueCounters(MemberRuntime runtime) {
+    this.runtime = runtime;
+  }
 
   void countOverflow() {
     overflows.incrementAndGet();
@@ -25,7 +31,7 @@ public final class IngestQueueCounters {
 
   /** Counts a change that was dropped because it does not fit into a log entry. */
   void countOversizedChange() {
-    lastOversizedNanos = System.nanoTime();
+    lastOversizedNanos = runtime.nanoTime();
     oversized.incrementAndGet();
   }
 

@@ -4,7 +4,7 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;

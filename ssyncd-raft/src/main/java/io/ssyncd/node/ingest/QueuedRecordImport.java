@@ -1,6 +1,7 @@
 package io.ssyncd.node.ingest;
 
 import io.ssyncd.node.RecordImport;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.table.TableView;
 import java.util.concurrent.CompletableFuture;
@@ -19,9 +20,11 @@ public final class QueuedRecordImport extends RecordImport {
   private final TableView table;
   private final IngestBatcher ingest;
   private final FeedIntake intake;
-  private final IngestQueueCounters counters = new IngestQueueCounters();
+  private final IngestQueueCounters counters;
 
-  public QueuedRecordImport(String name, TableView table, IngestBatcher ingest) {
+  public QueuedRecordImport(
+      MemberRuntime runtime, String name, TableView table, IngestBatcher ingest) {
+    this.counters = new IngestQueueCounters(runtime);
     this.table = table;
     this.ingest = ingest;
     this.intake =

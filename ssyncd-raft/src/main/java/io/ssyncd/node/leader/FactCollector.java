@@ -18,6 +18,7 @@ import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFileUpdater;
@@ -56,9 +57,10 @@ public final class FactCollector {
       BooleanSupplier caughtUp,
       Supplier<MemberReadiness> readiness) {}
 
+  private final MemberRuntime runtime;
   private final PolicySettings settings;
   private final Sources sources;
-  private final long startNanos = System.nanoTime();
+  private final long startNanos;
   private volatile Facts.Local local =
       new Facts.Local(
           NodeState.FOLLOWER,
@@ -87,14 +89,16 @@ public final class FactCollector {
   private @Nullable Long ingestingSince;
   private @Nullable CompletableFuture<Void> initialChangesCommitted;
 
-  public FactCollector(PolicySettings settings, Sources sources) {
+  public FactCollector(MemberRuntime runtime, PolicySettings settings, Sources sources) {
+    this.runtime = runtime;
+    this.startNanos = runtime.nanoTime();
     this.settings = settings;
     this.sources = sources;
   }
 
   /** Returns the time on the policy's clock. */
   long now() {
-    return toPolicyTime(System.nanoTime());
+    return toPolicyTime(runtime.nanoTime());
   }
 
   private long toPolicyTime(long nanos) {

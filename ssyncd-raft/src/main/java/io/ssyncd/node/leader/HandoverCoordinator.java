@@ -4,7 +4,6 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
@@ -12,6 +11,7 @@ import io.ssyncd.node.handover.HandoverReport.Standby;
 import io.ssyncd.node.handover.VerifiedHandovers;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.probe.ProbeRunner;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -19,9 +19,7 @@ import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -51,6 +49,7 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
     ABORT
   }
 
+  private final MemberRuntime runtime;
   private final String self;
   private final ReplicatedLog raft;
   private final PlannedHandovers handovers;
@@ -60,14 +59,16 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
 
   // Guarded by this.
   private final Map<String, HandoverRun> runs = new LinkedHashMap<>();
-  private @Nullable Thread thread;
+  private MemberRuntime.@Nullable Worker thread;
   private boolean closed;
 
   public HandoverCoordinator(
+      MemberRuntime runtime,
       PlannedHandovers handovers,
       HandoverTrials trials,
       ProbeRunner probes,
       BooleanSupplier hasClientTraffic) {
+    this.runtime = runtime;
     this.self = handovers.settings().self();
     this.raft = handovers.raft();
     this.handovers = handovers;
@@ -131,12 +132,12 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
 
   private HandoverReport request(@Nullable String successor, Duration timeout, Progress progress)
       throws IOException, InterruptedException, LogUnavailableException {
-    String id = UUID.randomUUID().toString();
+    String id = runtime.newId().toString();
     String runner = self;
     String step = "waiting for the leader";
     boolean started = false;
     boolean ended = false;
-    long contactNanos = System.nanoTime();
+    long contactNanos = runtime.nanoTime();
     try {
       while (true) {
         String leader = raft.status().leader();
@@ -144,20 +145,21 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
           runner = leader != null && trials.isSupportedBy(leader) ? leader : self;
         }
         HandoverReport report =
-            send(runner, started ? Request.POLL : Request.START, id, successor, timeout).join();
+            runtime.join(
+                send(runner, started ? Request.POLL : Request.START, id, successor, timeout));
         if (report.outcome() == Outcome.RUNNING) {
           started = true;
           step = report.text();
-          contactNanos = System.nanoTime();
+          contactNanos = runtime.nanoTime();
         } else if (report.outcome() != Outcome.SKIPPED) {
           ended = true;
           return report;
-        } else if (System.nanoTime() - contactNanos >= MAX_SILENCE.toNanos()) {
+        } else if (runtime.nanoTime() - contactNanos >= MAX_SILENCE.toNanos()) {
           throw new LogUnavailableException(
               report.text() + ". Run ssyncdctl status to see which member is serving.");
         }
         progress.report(step);
-        Thread.sleep(POLL.toMillis());
+        runtime.sleep(POLL);
       }
     } finally {
       if (!ended) {
@@ -173,9 +175,10 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
     if (member.equals(self)) {
       return completedFuture(handle(request, id, successor, timeout));
     }
-    return raft.ask(member, HandoverMessage.encode(TAG, request, id, successor, timeout.toMillis()))
-        .thenApply(HandoverCoordinator::decode)
-        .orTimeout(REQUEST_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+    byte[] message = HandoverMessage.encode(TAG, request, id, successor, timeout.toMillis());
+    return runtime
+        .orTimeout(
+            raft.ask(member, message).thenApply(HandoverCoordinator::decode), REQUEST_TIMEOUT)
         .exceptionally(
             error -> {
               log.debug("{} did not respond to the handover request {}.", member, request, error);
@@ -240,15 +243,15 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
     if (closed || leader == null || !mayRun) {
       return HandoverReport.of(Outcome.SKIPPED, "no balancer is the leader");
     }
-    HandoverRun run = new HandoverRun(handovers, trials, probes, leader);
+    HandoverRun run = new HandoverRun(runtime, handovers, trials, probes, leader);
     if (runs.size() >= MAX_RUNS_KEPT) {
       runs.remove(runs.keySet().iterator().next());
     }
     runs.put(id, run);
     log.info(
         "Starting {} on request.", successor == null ? "a drill" : "a handover to " + successor);
-    thread = Threads.newDaemon("ssyncd-verify-" + self, () -> run.run(successor, timeout));
-    thread.start();
+    thread = runtime.start("ssyncd-verify-" + self, () -> run.run(successor, timeout));
+
     return run.poll(false);
   }
 

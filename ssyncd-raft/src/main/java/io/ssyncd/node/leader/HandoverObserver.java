@@ -6,6 +6,8 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.leader.HandoverTrials.Observation;
 import io.ssyncd.node.leader.HandoverTrials.Step;
 import io.ssyncd.node.policy.Facts;
+import io.ssyncd.node.runtime.MemberRuntime;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
@@ -13,7 +15,6 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -28,13 +29,15 @@ final class HandoverObserver {
   private static final long REQUEST_TIMEOUT = 3_000;
   private static final Logger log = LoggerFactory.getLogger(HandoverObserver.class);
 
+  private final MemberRuntime runtime;
   private final PlannedHandovers handovers;
   private final HandoverTrials trials;
 
   /** The origin and the current standby. */
   private final Map<String, Observed> observed = new TreeMap<>();
 
-  HandoverObserver(PlannedHandovers handovers, HandoverTrials trials) {
+  HandoverObserver(MemberRuntime runtime, PlannedHandovers handovers, HandoverTrials trials) {
+    this.runtime = runtime;
     this.handovers = handovers;
     this.trials = trials;
   }
@@ -107,7 +110,7 @@ final class HandoverObserver {
   }
 
   void pause() throws InterruptedException {
-    Thread.sleep(POLL);
+    runtime.sleep(Duration.ofMillis(POLL));
     observed.values().forEach(Observed::refresh);
   }
 
@@ -117,7 +120,7 @@ final class HandoverObserver {
       pause();
     }
     try {
-      return future.get(0, TimeUnit.MILLISECONDS);
+      return runtime.await(future, Duration.ZERO);
     } catch (ExecutionException e) {
       throw new StepFailedException(FailureCause.messageOf(FailureCause.unwrap(e)));
     } catch (TimeoutException e) {

@@ -1,15 +1,14 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -28,6 +27,7 @@ public final class HandoverPreparation {
 
   private static final Logger log = LoggerFactory.getLogger(HandoverPreparation.class);
 
+  private final MemberRuntime runtime;
   private final String self;
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
@@ -37,10 +37,12 @@ public final class HandoverPreparation {
    * @param whenQueuedChangesCommitted may be called on any thread
    */
   public HandoverPreparation(
+      MemberRuntime runtime,
       String self,
       ReplicatedLog raft,
       LocalFeedRegistry feeds,
       Supplier<CompletableFuture<Void>> whenQueuedChangesCommitted) {
+    this.runtime = runtime;
     this.self = self;
     this.raft = raft;
     this.feeds = feeds;
@@ -75,7 +77,7 @@ public final class HandoverPreparation {
       return CompletableFuture.completedFuture(null);
     }
     CompletableFuture<Void> done = new CompletableFuture<>();
-    Threads.startDaemon("ssyncd-handover-" + self, () -> commitPendingChanges(endpoints, done));
+    runtime.start("ssyncd-handover-" + self, () -> commitPendingChanges(endpoints, done));
     return withTimeout(done);
   }
 
@@ -88,7 +90,7 @@ public final class HandoverPreparation {
         for (ClusterAwareEndpoint endpoint : endpoints) {
           complete &= endpoint.queuePendingChanges();
         }
-        whenQueuedChangesCommitted.get().get(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+        runtime.await(whenQueuedChangesCommitted.get(), TIMEOUT);
       }
       done.complete(null);
     } catch (IOException
@@ -100,9 +102,9 @@ public final class HandoverPreparation {
     }
   }
 
-  private static CompletableFuture<Void> withTimeout(CompletableFuture<?> preparation) {
-    return preparation
-        .orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+  private CompletableFuture<Void> withTimeout(CompletableFuture<?> preparation) {
+    return runtime
+        .orTimeout(preparation, TIMEOUT)
         .handle(
             (done, error) -> {
               if (error != null) {

@@ -8,6 +8,7 @@ import io.ssyncd.node.handover.HandoverReport.Standby;
 import io.ssyncd.node.leader.HandoverObserver.StepFailedException;
 import io.ssyncd.node.leader.HandoverTrials.Step;
 import io.ssyncd.node.probe.ProbeRunner;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -63,12 +64,16 @@ final class HandoverRun {
   private volatile long polledAt;
 
   HandoverRun(
-      PlannedHandovers handovers, HandoverTrials trials, ProbeRunner probes, String origin) {
+      MemberRuntime runtime,
+      PlannedHandovers handovers,
+      HandoverTrials trials,
+      ProbeRunner probes,
+      String origin) {
     this.handovers = handovers;
     this.trials = trials;
     this.probes = probes;
     this.origin = origin;
-    this.observer = new HandoverObserver(handovers, trials);
+    this.observer = new HandoverObserver(runtime, handovers, trials);
     this.baseline = new VipBaseline(handovers.raft(), probes, observer);
     this.polledAt = observer.now();
   }

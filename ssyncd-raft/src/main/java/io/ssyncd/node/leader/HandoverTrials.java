@@ -10,6 +10,7 @@ import io.ssyncd.node.base.ServingRecord;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.policy.Facts;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -23,6 +24,7 @@ import org.slf4j.LoggerFactory;
  * @param onReadinessChanged may be called on any thread
  */
 public record HandoverTrials(
+    MemberRuntime runtime,
     NodeConfig config,
     ReplicatedLog raft,
     ClusterMemberView members,
@@ -100,7 +102,7 @@ public record HandoverTrials(
         }
       }
       case OBSERVE -> servingRecord.renewTrial(verifier);
-      case PASS -> servingRecord.onHandoverPassed(System.currentTimeMillis());
+      case PASS -> servingRecord.onHandoverPassed(runtime.currentTimeMillis());
       case FAIL -> {
         log.warn("The handover to this member failed, as seen by {}: {}.", verifier, cause);
         servingRecord.onHandoverFailed(cause);

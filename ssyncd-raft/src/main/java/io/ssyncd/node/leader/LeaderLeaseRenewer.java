@@ -4,7 +4,8 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -20,15 +21,19 @@ import org.slf4j.LoggerFactory;
 public final class LeaderLeaseRenewer {
   private static final Logger log = LoggerFactory.getLogger(LeaderLeaseRenewer.class);
 
+  private final MemberRuntime runtime;
   private final ReplicatedLog raft;
   private final NodeLoop loop;
   private final Duration lease;
-  private long lastTick = System.nanoTime();
+  private long lastTick;
   private @Nullable LeaderTerm unconfirmedTerm;
   private boolean barrierInFlight;
   private @Nullable LeaderTerm lastTickTerm;
 
-  public LeaderLeaseRenewer(ReplicatedLog raft, NodeLoop loop, Duration lease) {
+  public LeaderLeaseRenewer(
+      MemberRuntime runtime, ReplicatedLog raft, NodeLoop loop, Duration lease) {
+    this.runtime = runtime;
+    this.lastTick = runtime.nanoTime();
     this.raft = raft;
     this.loop = loop;
     this.lease = lease;
@@ -36,7 +41,7 @@ public final class LeaderLeaseRenewer {
 
   /** Renews the lease if possible. Call several times per lease period. */
   public void tick(LogStatus status, @Nullable LeaderTerm leaderTerm) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     // Ignore the gap before a term's first tick, because idle followers tick only every 500 ms.
     // The gap does count if the term's initial lease has already expired.
     boolean justElected =

@@ -8,10 +8,11 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.time.Instant;
@@ -57,6 +58,7 @@ public final class LeaderPromotion {
    */
   private static final Duration STABLE_EPOCH_DURATION = Duration.ofSeconds(30);
 
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final NodeLoop loop;
   private final Proposer proposer;
@@ -76,15 +78,14 @@ public final class LeaderPromotion {
   private boolean quorum = true;
   private boolean vipMayBeHere = true;
   private boolean shuttingDown;
-  private volatile Snapshot snapshot =
-      new Snapshot(NodeState.FOLLOWER, Instant.now(), false, 0, false, 0);
+  private volatile Snapshot snapshot;
 
   /**
    * The promotion state at one moment.
    *
    * @param since when that state was entered
    * @param leads whether this member is the Raft leader
-   * @param electedNanos the {@link System#nanoTime} at which the promotion began
+   * @param electedNanos the {@link MemberRuntime#nanoTime} at which the promotion began
    * @param allRecordsRestored whether the records were restored to all proxies and kernel tables in
    *     this term; stays true until the term ends
    * @param epoch the log index of this leader's first entry (OPEN); 0 until that entry is applied
@@ -103,6 +104,7 @@ public final class LeaderPromotion {
    * @param onChange called on the node thread when the state has changed
    */
   public LeaderPromotion(
+      MemberRuntime runtime,
       NodeConfig config,
       NodeTuning tuning,
       NodeLoop loop,
@@ -111,6 +113,8 @@ public final class LeaderPromotion {
       BooleanSupplier mustNotLead,
       LeaderTermComponentFactory factory,
       Runnable onChange) {
+    this.runtime = runtime;
+    this.snapshot = new Snapshot(NodeState.FOLLOWER, runtime.now(), false, 0, false, 0);
     this.config = config;
     this.loop = loop;
     this.proposer = proposer;
@@ -187,7 +191,8 @@ public final class LeaderPromotion {
       return;
     }
     LeaderTerm now =
-        new LeaderTerm(term, System.nanoTime() + config.log().electionTimeout().toNanos());
+        new LeaderTerm(
+            runtime, term, runtime.nanoTime() + config.log().electionTimeout().toNanos());
     leaderTerm = now;
     quorum = true;
     verified = false;
@@ -306,7 +311,7 @@ public final class LeaderPromotion {
     if (!leads || shuttingDown) {
       return;
     }
-    if (System.nanoTime() - electedAt > STABLE_EPOCH_DURATION.toNanos()) {
+    if (runtime.nanoTime() - electedAt > STABLE_EPOCH_DURATION.toNanos()) {
       restartBackoff.reset();
     }
     long inTerm = term;
@@ -425,7 +430,7 @@ public final class LeaderPromotion {
       }
     }
     boolean late =
-        System.nanoTime() - now.electedAtNanos() >= config.promotion().deadline().toNanos();
+        runtime.nanoTime() - now.electedAtNanos() >= config.promotion().deadline().toNanos();
     boolean mayIngest = quorum && vipMayBeHere && !shuttingDown && (verified || late);
     sinks.setIngesting(mayIngest);
     NodeState rest = verified ? NodeState.VERIFIED : NodeState.WRITING;
@@ -497,9 +502,9 @@ public final class LeaderPromotion {
     snapshot =
         new Snapshot(
             next,
-            next == snapshot.state() ? snapshot.since() : Instant.now(),
+            next == snapshot.state() ? snapshot.since() : runtime.now(),
             leads,
-            now == null ? System.nanoTime() : now.electedAtNanos(),
+            now == null ? runtime.nanoTime() : now.electedAtNanos(),
             now != null && verified,
             now == null ? 0 : now.firstEntryIndex());
     onChange.run();

@@ -2,7 +2,6 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
@@ -19,6 +18,8 @@ import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.table.SessionTable;
 import java.util.concurrent.CompletableFuture;
@@ -28,6 +29,7 @@ import java.util.concurrent.CompletableFuture;
  * state of each replicated farm and record kind.
  */
 public final class LeaderTermComponentFactory {
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final NodeTuning tuning;
   private final NodeLoop loop;
@@ -49,6 +51,7 @@ public final class LeaderTermComponentFactory {
    *     host's clock
    */
   public LeaderTermComponentFactory(
+      MemberRuntime runtime,
       NodeConfig config,
       NodeTuning tuning,
       NodeLoop loop,
@@ -60,6 +63,7 @@ public final class LeaderTermComponentFactory {
       LocalFeedRegistry feeds,
       ClusterServiceRegistry services,
       LeaderClockOffset clock) {
+    this.runtime = runtime;
     this.config = config;
     this.tuning = tuning;
     this.loop = loop;
@@ -71,7 +75,8 @@ public final class LeaderTermComponentFactory {
     this.feeds = feeds;
     this.services = services;
     this.clock = clock;
-    this.proposals = new ProposalQueue(ingestThread, ClockAdjustedTableView.createForLeader(table));
+    this.proposals =
+        new ProposalQueue(ingestThread, ClockAdjustedTableView.createForLeader(runtime, table));
   }
 
   /** Returns the queue of active-active proposals, which serves all terms. */
@@ -89,6 +94,7 @@ public final class LeaderTermComponentFactory {
     feeds.reconcileEndpointsWithReplicationState();
     IngestBatcher ingest =
         new IngestBatcher(
+            runtime,
             leaderTerm,
             config.name(),
             proposer,
@@ -106,23 +112,31 @@ public final class LeaderTermComponentFactory {
             "ages of records",
             table,
             FeedIntake.MAX_KEYS,
-            new IngestQueueCounters(),
+            new IngestQueueCounters(runtime),
             ingest::onChangesQueued,
             () -> {},
             ingest::clusterSupportsStablePoundServiceIds);
     ingest.addQueue(rebaseIntake);
     ClockChangeTimestampConverter rebase =
         new ClockChangeTimestampConverter(
-            table, clock, leaderTerm, rebaseIntake, () -> ingest.whenDrained(rebaseIntake), loop);
+            runtime,
+            table,
+            clock,
+            leaderTerm,
+            rebaseIntake,
+            () -> ingest.whenDrained(rebaseIntake),
+            loop);
     return new LeaderFeeds(
+        runtime,
         config.promotion().write(),
         config.promotion().deadline(),
         ingest,
         new ForwardedRecordMerger(
-            table, ClockAdjustedTableView.createForLeader(table), feeds, ingest),
+            runtime, table, ClockAdjustedTableView.createForLeader(runtime, table), feeds, ingest),
         loop,
         local ->
             new LeaderFeed(
+                runtime,
                 local,
                 leaderTerm,
                 ingest,

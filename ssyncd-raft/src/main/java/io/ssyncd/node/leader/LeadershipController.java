@@ -10,6 +10,7 @@ import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.LeadershipPolicy;
 import io.ssyncd.node.policy.LeadershipPolicy.Rule;
 import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.warning.ClusterWarning;
@@ -20,7 +21,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -38,6 +38,7 @@ public final class LeadershipController {
 
   private static final Logger log = LoggerFactory.getLogger(LeadershipController.class);
 
+  private final MemberRuntime runtime;
   private final PolicySettings settings;
   private final LeadershipPolicy policy;
   private final FactCollector collector;
@@ -53,12 +54,14 @@ public final class LeadershipController {
   private @Nullable Warning servedAloneWarning;
 
   public LeadershipController(
+      MemberRuntime runtime,
       PolicySettings settings,
       FactCollector collector,
       ReplicatedLog raft,
       ClusterServiceRegistry services,
       HandoverPreparation preparation,
       TrackFileUpdater trackFile) {
+    this.runtime = runtime;
     this.settings = settings;
     this.policy = new LeadershipPolicy(settings);
     this.collector = collector;
@@ -150,9 +153,8 @@ public final class LeadershipController {
       // This leader has ingested nothing yet, but it may have made a dataset writable.
       case RETURN_TO_HOLDER -> services.transferLeadershipAndNotifyServices(raft, target);
       default ->
-          preparation
-              .prepareThisMember()
-              .completeOnTimeout(null, MAX_PREPARATION_TIME.toMillis(), TimeUnit.MILLISECONDS)
+          runtime
+              .completeOnTimeout(preparation.prepareThisMember(), null, MAX_PREPARATION_TIME)
               .thenCompose(prepared -> raft.transfer(target));
     };
   }

@@ -4,11 +4,12 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -45,6 +46,7 @@ public final class LocalReplicaRestorer {
 
   private static final Logger log = LoggerFactory.getLogger(LocalReplicaRestorer.class);
 
+  private final MemberRuntime runtime;
   private final long deadlineNanos;
   private final long minOutageNanos;
   private final boolean hasStrictGate;
@@ -71,8 +73,8 @@ public final class LocalReplicaRestorer {
   }
 
   private static final class Outage {
-    final long startNanos = System.nanoTime();
-    long nextWriteNanos = startNanos;
+    final long startNanos;
+    long nextWriteNanos;
     int writesEnded;
 
     /** Whether a full write has started since this member took the VIP. */
@@ -80,14 +82,21 @@ public final class LocalReplicaRestorer {
 
     /** The proxies that were reachable but unwritten at the last check. */
     Set<Feed> emptyProxies = Set.of();
+
+    Outage(MemberRuntime runtime) {
+      this.startNanos = runtime.nanoTime();
+      this.nextWriteNanos = startNanos;
+    }
   }
 
   public LocalReplicaRestorer(
+      MemberRuntime runtime,
       NodeConfig config,
       NodeTuning tuning,
       NodeLoop loop,
       LocalFeedRegistry feeds,
       ReplicaWriter writes) {
+    this.runtime = runtime;
     NodeConfig.Promotion promotion = config.promotion();
     this.deadlineNanos = promotion.deadline().toNanos();
     this.minOutageNanos =
@@ -127,9 +136,9 @@ public final class LocalReplicaRestorer {
 
   /** Starts the writes that are due. Call several times a second while there is no quorum. */
   public void tick(boolean holdsVip, boolean caughtUp) {
-    Outage current = outage == null ? new Outage() : outage;
+    Outage current = outage == null ? new Outage(runtime) : outage;
     outage = current;
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     long delayNanos = restored ? minOutageNanos : hasStrictGate ? deadlineNanos / 2 : deadlineNanos;
     if (holdsVip && !hadQuorum) {
       delayNanos = Math.min(delayNanos, minOutageNanos);
@@ -213,7 +222,7 @@ public final class LocalReplicaRestorer {
     if (!failed && writesInFlight == 0) {
       retry.reset();
     }
-    current.nextWriteNanos = System.nanoTime() + retry.nextDelay().toNanos();
+    current.nextWriteNanos = runtime.nanoTime() + retry.nextDelay().toNanos();
     if (report == null) {
       log.error(
           "An internal error prevented the restore of records from the local replica.", error);

@@ -5,16 +5,16 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.PlannedHandoverCheck;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.readiness.MemberReadinessRanking;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,6 +24,7 @@ import org.slf4j.LoggerFactory;
  * 3.10). Thread-safe.
  */
 public record PlannedHandovers(
+    MemberRuntime runtime,
     NodeConfig config,
     PolicySettings settings,
     NodeLoop loop,
@@ -68,8 +69,7 @@ public record PlannedHandovers(
     completeWhenTransferWouldLast(member, wouldLast);
     CompletableFuture<Void> delay =
         CompletableFuture.allOf(
-            wouldLast.completeOnTimeout(null, MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS),
-            preparation.prepareLeader());
+            runtime.completeOnTimeout(wouldLast, null, MAX_DELAY), preparation.prepareLeader());
     return delay.isDone() ? transferNow(member) : delay.thenCompose(over -> transferNow(member));
   }
 

@@ -2,7 +2,7 @@ package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.TableListener;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;

@@ -3,7 +3,6 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.EndpointFactory;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeConfig;
@@ -24,7 +23,6 @@ import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.DataDirectory;
 import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.MaintenanceModeFlag;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
@@ -66,6 +64,8 @@ import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.readiness.Withdrawal;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.FaultMonitor;
 import io.ssyncd.node.status.ForgottenStopCheck;
@@ -102,6 +102,7 @@ import org.slf4j.LoggerFactory;
 public final class NodeComponents {
   private static final Logger log = LoggerFactory.getLogger("io.ssyncd.node.SyncNode");
 
+  private final MemberRuntime runtime;
   final NodeConfig config;
   final NodeTuning tuning;
   final ReplicatedLog raft;
@@ -144,7 +145,7 @@ public final class NodeComponents {
   public final OverrideCommands overrides;
   final ReplicaFreshness freshness;
   public final WriteCommandExecutor writes;
-  final FollowerTrafficDetector followerTraffic = new FollowerTrafficDetector();
+  final FollowerTrafficDetector followerTraffic;
   public final NodeStatusAssembler status;
   final FaultMonitor faults = new FaultMonitor(this::ownWarnings, this::onFaultsChanged);
   final ForgottenStopCheck stops;
@@ -169,6 +170,7 @@ public final class NodeComponents {
   public record NodeExtensions(List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
 
   public NodeComponents(
+      MemberRuntime runtime,
       NodeConfig config,
       NodeTuning tuning,
       ReplicatedLog raft,
@@ -178,6 +180,8 @@ public final class NodeComponents {
       VipWatch.HostNetworkState host,
       DataDirectory directory,
       NodeExtensions observers) {
+    this.runtime = runtime;
+    this.followerTraffic = new FollowerTrafficDetector(runtime);
     endpoints.forEach(EndpointFactory::prepareToOpen);
     this.config = config;
     this.configuredMembership = config.log();
@@ -187,13 +191,14 @@ public final class NodeComponents {
     this.services = services;
     this.directory = directory;
     this.maintenanceMode = new MaintenanceModeFlag(config.dataDirectory());
-    this.threads = NodeThreads.of(config.name());
+    this.threads = NodeThreads.of(runtime, config.name());
     NodeLoop loop = threads.node();
     this.limits = new RecordLimiter(config.limits(), tuning.maxRecordBytes(), table);
     this.lastKnown =
         new LastKnownReplica(raft, table, services.servicesByCode().keySet(), this::hasCaughtUp);
     this.feeds =
         new LocalFeedRegistry(
+            runtime,
             config.witness() ? List.of() : config.feeds(),
             lastKnown::current,
             loop,
@@ -203,33 +208,37 @@ public final class NodeComponents {
             new FeedLifecycleListener());
     this.endpointRequests = new EndpointRequestRouter(config.name(), raft, feeds);
     this.handoverPreparation =
-        new HandoverPreparation(config.name(), raft, feeds, this::whenQueuedChangesCommitted);
+        new HandoverPreparation(
+            runtime, config.name(), raft, feeds, this::whenQueuedChangesCommitted);
     this.vipMonitor =
         new LocalVipMonitor(
-            config, host, threads.vipPoller(), () -> loop.execute(this::onVipMoved));
+            runtime, config, host, threads.vipPoller(), () -> loop.execute(this::onVipMoved));
     this.members =
         new ClusterMemberView(
-            raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
-    this.probes = new ProbeRunner(config.name(), config.promotion().probes(), raft, host);
-    this.gate = new RollingUpgradeGate(members, table, services.servicesByCode().keySet());
-    this.proposer = new Proposer(raft, table, gate, loop, tuning);
-    this.leaderClockOffset = new LeaderClockOffset(HostClock.system(), this::onClockOffsetChanged);
+            runtime, raft, config.name(), tuning.memberStatusMaxAge(), config.clockLimit());
+    this.probes = new ProbeRunner(runtime, config.name(), config.promotion().probes(), raft, host);
+    this.gate = new RollingUpgradeGate(runtime, members, table, services.servicesByCode().keySet());
+    this.proposer = new Proposer(runtime, raft, table, gate, loop, tuning);
+    this.leaderClockOffset = new LeaderClockOffset(runtime.hostClock(), this::onClockOffsetChanged);
     TableView toWrite =
-        new ClockAdjustedTableView(table, leaderClockOffset::leaderClockAheadOfLocalMs);
+        new ClockAdjustedTableView(runtime, table, leaderClockOffset::leaderClockAheadOfLocalMs);
     this.purgeCompactor = new PostPurgeLogCompactor(raft);
     this.overrides = new OverrideCommands(table, proposer, feeds);
     this.purges =
-        new PurgeCoordinator(config, raft, table, proposer, members, purgeCompactor, feeds);
+        new PurgeCoordinator(
+            runtime, config, raft, table, proposer, members, purgeCompactor, feeds);
     OutvotedFlag outvoted =
         new OutvotedFlag(config.log().directory(), threads.persistence(), services::setOutvoted);
     this.digests =
-        new ReplicaConsistencyChecker(proposer, table, members, loop, tuning, config, outvoted);
+        new ReplicaConsistencyChecker(
+            runtime, proposer, table, members, loop, tuning, config, outvoted);
     this.snapshots =
         new ReplicatedStateBackupAndRestore(
-            config, limits, table, proposer, raft, services.servicesByCode());
+            runtime, config, limits, table, proposer, raft, services.servicesByCode());
     this.vipFlaps = new VipFlapDetector(config.promotion().following().holdDown());
     this.leaderTerms =
         new LeaderTermComponentFactory(
+            runtime,
             config,
             tuning,
             loop,
@@ -243,6 +252,7 @@ public final class NodeComponents {
             leaderClockOffset);
     this.promotion =
         new LeaderPromotion(
+            runtime,
             config,
             tuning,
             loop,
@@ -252,9 +262,10 @@ public final class NodeComponents {
             leaderTerms,
             this::onPromotionStateChanged);
     this.imports = new RecordImportFactory(config.name(), loop, promotion, raft, table);
-    this.freshness = new ReplicaFreshness(directory);
+    this.freshness = new ReplicaFreshness(runtime, directory);
     this.writes =
         new WriteCommandExecutor(
+            runtime,
             config,
             proposer,
             raft,
@@ -265,12 +276,14 @@ public final class NodeComponents {
             freshness,
             promotion::leaderTerm,
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
-    this.clears = new LocalClearCommandExecutor(raft, feeds, loop, toWrite);
-    this.restorer = new LocalReplicaRestorer(config, tuning, loop, feeds, writes);
+    this.clears = new LocalClearCommandExecutor(runtime, raft, feeds, loop, toWrite);
+    this.restorer = new LocalReplicaRestorer(runtime, config, tuning, loop, feeds, writes);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
-    ServingRecord servingRecord = new ServingRecord(config.dataDirectory(), threads.persistence());
+    ServingRecord servingRecord =
+        new ServingRecord(runtime, config.dataDirectory(), threads.persistence());
     this.probeMonitor =
         new ProbeMonitor(
+            runtime,
             probes,
             new ProbeMonitor.Context(
                 config.name(),
@@ -293,6 +306,7 @@ public final class NodeComponents {
                 }));
     this.readiness =
         new ReadinessMonitor(
+            runtime,
             config,
             new ReadinessMonitor.ReadinessInputs(
                 raft,
@@ -312,10 +326,11 @@ public final class NodeComponents {
                 clears::canDetectReplayedClearCommands,
                 new StandbyRunsProxiesMarkerFile(
                     config.dataDirectory(), threads.persistence()::execute)));
-    this.track = new TrackFileUpdater(config, maintenanceMode, threads.trackFileWriter());
+    this.track = new TrackFileUpdater(runtime, config, maintenanceMode, threads.trackFileWriter());
     PolicySettings policySettings = PolicySettings.of(config, tuning);
     FactCollector facts =
         new FactCollector(
+            runtime,
             policySettings,
             new FactCollector.Sources(
                 raft,
@@ -332,14 +347,25 @@ public final class NodeComponents {
                 this::hasCaughtUp,
                 readiness::localReadiness));
     this.leadership =
-        new LeadershipController(policySettings, facts, raft, services, handoverPreparation, track);
+        new LeadershipController(
+            runtime, policySettings, facts, raft, services, handoverPreparation, track);
     this.plannedHandovers =
         new PlannedHandovers(
-            config, policySettings, loop, raft, services, facts, leadership, handoverPreparation);
+            runtime,
+            config,
+            policySettings,
+            loop,
+            raft,
+            services,
+            facts,
+            leadership,
+            handoverPreparation);
     this.verifiedHandovers =
         new HandoverCoordinator(
+            runtime,
             plannedHandovers,
             new HandoverTrials(
+                runtime,
                 config,
                 raft,
                 members,
@@ -351,6 +377,7 @@ public final class NodeComponents {
             feeds::hasRecentClientTraffic);
     this.statusPublisher =
         new MemberStatusPublisher(
+            runtime,
             raft,
             promotion::snapshot,
             feeds,
@@ -364,22 +391,28 @@ public final class NodeComponents {
             readiness);
     this.changes =
         new NodeStateChangeNotifier(
+            runtime,
             raft,
             promotion::snapshot,
             Duration.ofMillis(policySettings.minOutage()),
             observers.listeners());
-    this.lease = new LeaderLeaseRenewer(raft, loop, config.log().electionTimeout());
+    this.lease = new LeaderLeaseRenewer(runtime, raft, loop, config.log().electionTimeout());
     OperatorCommandExecutor commands =
-        new OperatorCommandExecutor(proposer, table, tuning.commandTimeout());
+        new OperatorCommandExecutor(runtime, proposer, table, tuning.commandTimeout());
     FarmNameValidator farms = new FarmNameValidator(config, feeds::configuredFeeds, raft, table);
     this.operatorCommands = new OperatorCommands(config, farms, commands, clears);
     this.diffs =
         new TableDiffs(
-            raft, table, config.name(), mark -> proposer.propose(mark, tuning.commandTimeout()));
-    this.leaders = new LeaderChangeHistory(tuning.memberStatusMaxAge());
+            runtime,
+            raft,
+            table,
+            config.name(),
+            mark -> proposer.propose(mark, tuning.commandTimeout()));
+    this.leaders = new LeaderChangeHistory(runtime, tuning.memberStatusMaxAge());
     this.histories = new Histories(raft, new LocalProxyKeyAliases(feeds));
     this.standbySync =
         new StandbySyncScheduler(
+            runtime,
             config,
             toWrite,
             feeds,
@@ -388,6 +421,7 @@ public final class NodeComponents {
             vipMonitor::vipWatch);
     this.merge =
         new RecordMergeCoordinator(
+            runtime,
             config.name(),
             raft,
             lastKnown::current,
@@ -400,6 +434,7 @@ public final class NodeComponents {
                 loop, threads.ingest(), threads.vipPoller()));
     this.proposals =
         new ProposalRouter(
+            runtime,
             config.name(),
             raft,
             table,
@@ -412,6 +447,7 @@ public final class NodeComponents {
         new ForgottenStopCheck(config, table, feeds, () -> vipMonitor.vipWatch().mayHoldVip());
     this.status =
         new NodeStatusAssembler(
+            runtime,
             config,
             raft,
             table,
@@ -443,7 +479,7 @@ public final class NodeComponents {
                 this::haltWarning),
             () -> Stream.concat(Stream.of(stops, merge), observers.statusParts().stream()));
     this.stallWatch = new NodeThreadWatchdog(this);
-    this.dispatcher = new NodeEventDispatcher(this);
+    this.dispatcher = new NodeEventDispatcher(runtime, this);
   }
 
   /**
@@ -462,7 +498,7 @@ public final class NodeComponents {
         .anyMatch(
             local -> local.clusterAwareEndpoint() != null && shouldReopen.test(local.feed()))) {
       // The new endpoint would restore what the old one has not found missing yet.
-      handoverPreparation.prepareThisMember().join();
+      runtime.join(handoverPreparation.prepareThisMember());
     }
     threads
         .node()
@@ -485,7 +521,7 @@ public final class NodeComponents {
           "A witness serves no clients, so it has no maintenance mode.");
     }
     if (enabled) {
-      handoverPreparation.prepareThisMember().join();
+      runtime.join(handoverPreparation.prepareThisMember());
     }
     maintenanceMode.setEnabled(enabled);
     log.info("{} is {} maintenance mode.", config.name(), enabled ? "now in" : "not in");

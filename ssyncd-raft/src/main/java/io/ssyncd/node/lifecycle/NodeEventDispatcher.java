@@ -8,13 +8,14 @@ import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.session.Bytes;
@@ -42,18 +43,22 @@ public final class NodeEventDispatcher {
 
   private static final Logger log = LoggerFactory.getLogger(NodeEventDispatcher.class);
 
+  private final MemberRuntime runtime;
   private final NodeComponents components;
   private volatile @Nullable AdaptiveTicker ticker;
-  private long nextStatusRefreshNanos = System.nanoTime();
+  private long nextStatusRefreshNanos;
   private boolean leaseCheckScheduled;
   private boolean hadQuorumAtLastTick;
   private volatile @Nullable Warning haltWarning;
   private String loggedMembershipProblems = "";
   private String lastLeader = "";
   private boolean closing;
-  private volatile long tickedNanos = System.nanoTime();
+  private volatile long tickedNanos;
 
-  NodeEventDispatcher(NodeComponents components) {
+  NodeEventDispatcher(MemberRuntime runtime, NodeComponents components) {
+    this.runtime = runtime;
+    this.nextStatusRefreshNanos = runtime.nanoTime();
+    this.tickedNanos = runtime.nanoTime();
     this.components = components;
   }
 
@@ -108,7 +113,7 @@ public final class NodeEventDispatcher {
    */
   public void openEndpointsAndStartPeriodicTasks() {
     // Applying the stored log can take seconds, which is not a stall of the node thread.
-    tickedNanos = System.nanoTime();
+    tickedNanos = runtime.nanoTime();
     NodeLoop loop = components.threads.node();
     if (!components.config.witness()) {
       loop.execute(components.feeds::reconcileEndpointsWithReplicationState);
@@ -117,9 +122,7 @@ public final class NodeEventDispatcher {
     }
     Duration activeInterval = components.tuning.memberStatusInterval().dividedBy(2);
     Duration idleInterval = components.tuning.memberStatusInterval().multipliedBy(2);
-    AdaptiveTicker periodic =
-        new AdaptiveTicker(
-            loop::schedule, activeInterval, idleInterval, NodeLoop.loggingFailures(this::onTimer));
+    AdaptiveTicker periodic = loop.newTicker(activeInterval, idleInterval, this::onTimer);
     ticker = periodic;
     periodic.start();
     components
@@ -190,7 +193,7 @@ public final class NodeEventDispatcher {
    * #openEndpointsAndStartPeriodicTasks}.
    */
   public Duration timeSinceLastTick() {
-    return Duration.ofNanos(System.nanoTime() - tickedNanos);
+    return Duration.ofNanos(runtime.nanoTime() - tickedNanos);
   }
 
   void onShutdown() {
@@ -241,7 +244,7 @@ public final class NodeEventDispatcher {
   }
 
   private void onTimer() {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     try {
       tick();
     } finally {
@@ -289,7 +292,7 @@ public final class NodeEventDispatcher {
   }
 
   private void tick() {
-    tickedNanos = System.nanoTime();
+    tickedNanos = runtime.nanoTime();
     LogStatus now = components.raft.status();
     VipWatch vip = components.vipMonitor.vipWatch();
     LeaderPromotion promotion = components.promotion;
@@ -322,7 +325,7 @@ public final class NodeEventDispatcher {
     boolean followedLeader =
         !components.config.promotion().following().leadership()
             && (here ? leads : now.quorum() && now.leader() != null && !leads);
-    components.vipFlaps.record(here, followedLeader, System.nanoTime());
+    components.vipFlaps.record(here, followedLeader, runtime.nanoTime());
   }
 
   private void restoreLocalReplicaIfNeeded(LogStatus now, VipWatch vip) {
@@ -416,7 +419,7 @@ public final class NodeEventDispatcher {
         local.health().resetToIdleIfInState(SinkState.FAILED);
         local.health().resetToIdleIfInState(SinkState.PARTIAL);
       }
-      local.recheckHealth(components.table, System.nanoTime());
+      local.recheckHealth(components.table, runtime.nanoTime());
     }
   }
 

@@ -6,6 +6,7 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.DataDirectory;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
@@ -30,6 +31,7 @@ public final class NodeLifecycle {
     NodeComponents create(DataDirectory directory);
   }
 
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final CompletableFuture<String> haltReason = new CompletableFuture<>();
   private final AtomicBoolean started = new AtomicBoolean();
@@ -38,7 +40,8 @@ public final class NodeLifecycle {
   /** The node's components; null before the node is started and after a failed start. */
   private volatile @Nullable NodeComponents components;
 
-  public NodeLifecycle(NodeConfig config) {
+  public NodeLifecycle(MemberRuntime runtime, NodeConfig config) {
+    this.runtime = runtime;
     this.config = config;
   }
 
@@ -63,7 +66,7 @@ public final class NodeLifecycle {
       created.raft.start(created.table, new RaftEventForwarder(created.dispatcher));
     } catch (LogRefusedException | RuntimeException e) {
       components = null;
-      new NodeShutdown(created).closeComponents();
+      new NodeShutdown(runtime, created).closeComponents();
       throw e;
     }
     created.dispatcher.openEndpointsAndStartPeriodicTasks();
@@ -99,7 +102,7 @@ public final class NodeLifecycle {
     if (!closed.compareAndSet(false, true) || current == null) {
       return;
     }
-    NodeShutdown shutdown = new NodeShutdown(current);
+    NodeShutdown shutdown = new NodeShutdown(runtime, current);
     shutdown.commitPendingChangesAndStopLeading();
     shutdown.handOverVip();
     current.raft.close();

@@ -2,17 +2,17 @@ package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.log.Role;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.policy.LeadershipPolicy;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.TrackFile;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
@@ -36,11 +36,13 @@ public final class NodeShutdown {
 
   private static final Logger log = LoggerFactory.getLogger(NodeShutdown.class);
 
+  private final MemberRuntime runtime;
   private final NodeComponents components;
   private final int failuresBeforeShutdown;
   private boolean hadQuorum;
 
-  public NodeShutdown(NodeComponents components) {
+  public NodeShutdown(MemberRuntime runtime, NodeComponents components) {
+    this.runtime = runtime;
     this.components = components;
     this.failuresBeforeShutdown = components.leadership.failedTransferCount();
   }
@@ -55,7 +57,7 @@ public final class NodeShutdown {
     hadQuorum = components.raft.status().quorum();
     if (components.leadership.bestSuccessor() != null
         || (hadQuorum && components.raft.status().role() != Role.LEADER)) {
-      components.handoverPreparation.prepareThisMember().join();
+      runtime.join(components.handoverPreparation.prepareThisMember());
     }
     CompletableFuture<Void> committed = new CompletableFuture<>();
     NodeLoop loop = components.threads.node();
@@ -204,9 +206,9 @@ public final class NodeShutdown {
     }
   }
 
-  private static boolean awaitSuccessWithin(CompletableFuture<Void> done, Duration timeout) {
+  private boolean awaitSuccessWithin(CompletableFuture<Void> done, Duration timeout) {
     try {
-      done.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
+      runtime.await(done, timeout);
       return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

@@ -1,6 +1,7 @@
 package io.ssyncd.node.lifecycle;
 
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 
 /**
  * The threads of a member. Each replicated farm or record kind has an additional writer thread.
@@ -26,15 +27,15 @@ record NodeThreads(
     NodeLoop persistence)
     implements AutoCloseable {
 
-  static NodeThreads of(String member) {
+  static NodeThreads of(MemberRuntime runtime, String member) {
     return new NodeThreads(
-        new NodeLoop("ssyncd-node-" + member),
-        new NodeLoop("ssyncd-ingest-" + member),
-        new NodeLoop("ssyncd-watch-" + member),
-        new NodeLoop("ssyncd-vrrp-" + member),
-        new NodeLoop("ssyncd-track-" + member),
-        new NodeLoop("ssyncd-faults-" + member),
-        new NodeLoop("ssyncd-keep-" + member));
+        runtime.newLoop("ssyncd-node-" + member),
+        runtime.newLoop("ssyncd-ingest-" + member),
+        runtime.newLoop("ssyncd-watch-" + member),
+        runtime.newLoop("ssyncd-vrrp-" + member),
+        runtime.newLoop("ssyncd-track-" + member),
+        runtime.newLoop("ssyncd-faults-" + member),
+        runtime.newLoop("ssyncd-keep-" + member));
   }
 
   /** Shuts down all threads without waiting for their running tasks. */

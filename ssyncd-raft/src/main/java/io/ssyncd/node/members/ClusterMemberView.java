@@ -13,6 +13,7 @@ import io.ssyncd.node.NodeStatus.MemberDetails;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.readiness.Withdrawal;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.KeepalivedAgreement;
 import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
@@ -58,6 +59,7 @@ public final class ClusterMemberView {
    */
   private static final Duration RECENT_LEADER_WINDOW = Duration.ofMillis(2500);
 
+  private final MemberRuntime runtime;
   private final ReplicatedLog raft;
   private final String self;
   private final Duration statusMaxAge;
@@ -139,7 +141,12 @@ public final class ClusterMemberView {
    * @param clockLimit a larger clock offset of a member raises a warning
    */
   public ClusterMemberView(
-      ReplicatedLog raft, String self, Duration statusMaxAge, Duration clockLimit) {
+      MemberRuntime runtime,
+      ReplicatedLog raft,
+      String self,
+      Duration statusMaxAge,
+      Duration clockLimit) {
+    this.runtime = runtime;
     this.raft = raft;
     this.self = self;
     this.statusMaxAge = statusMaxAge;
@@ -151,7 +158,7 @@ public final class ClusterMemberView {
     if (samples.size() == SAMPLES) {
       samples.removeFirst();
     }
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     samples.addLast(new CommitIndexSample(now, status.commitIndex()));
     if (status.leader() != null && !status.leader().equals(self)) {
       lastLeader = status.leader();
@@ -165,7 +172,7 @@ public final class ClusterMemberView {
    */
   public synchronized boolean wasRecentlyLeader(String member) {
     return member.equals(lastLeader)
-        && System.nanoTime() - ledNanos < RECENT_LEADER_WINDOW.toNanos();
+        && runtime.nanoTime() - ledNanos < RECENT_LEADER_WINDOW.toNanos();
   }
 
   /** Returns all members, including this one, with their latest status messages. */
@@ -214,7 +221,7 @@ public final class ClusterMemberView {
 
   /** Returns the details of all members, ordered by name. */
   public List<MemberDetails> listMemberDetails() {
-    Instant now = Instant.now();
+    Instant now = runtime.now();
     return listMembers().stream()
         .map(known -> known.toMemberDetails(raft.timeSinceLastContact(known.name()), now))
         .toList();
@@ -484,7 +491,7 @@ public final class ClusterMemberView {
   }
 
   private synchronized long pastCommitIndex(Duration timeAgo) {
-    long then = System.nanoTime() - timeAgo.toNanos();
+    long then = runtime.nanoTime() - timeAgo.toNanos();
     long index = 0;
     for (CommitIndexSample sample : samples) {
       if (sample.atNanos() - then <= 0) {
@@ -503,7 +510,7 @@ public final class ClusterMemberView {
    *     from the lag
    */
   private synchronized long replicationLagMs(long memberAppliedIndex, Duration toleratedStatusAge) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     for (CommitIndexSample sample : samples) {
       if (sample.index() > memberAppliedIndex) {
         return Math.max(0, (now - sample.atNanos() - toleratedStatusAge.toNanos()) / 1_000_000);

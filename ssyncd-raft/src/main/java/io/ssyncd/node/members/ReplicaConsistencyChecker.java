@@ -10,9 +10,10 @@ import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes;
@@ -23,7 +24,6 @@ import java.util.List;
 import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
-import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -44,6 +44,7 @@ import org.slf4j.LoggerFactory;
 public final class ReplicaConsistencyChecker {
   private static final Logger log = LoggerFactory.getLogger(ReplicaConsistencyChecker.class);
 
+  private final MemberRuntime runtime;
   private final Proposer proposer;
   private final SessionTable table;
   private final ClusterMemberView members;
@@ -54,11 +55,12 @@ public final class ReplicaConsistencyChecker {
   private final String self;
   private final OutvotedFlag outvoted;
   private volatile DigestReport latestReport = DigestComparison.of(List.of(), 0);
-  private long markedNanos = System.nanoTime();
+  private long markedNanos;
   private long lastMarkIndex;
   private boolean proposing;
 
   public ReplicaConsistencyChecker(
+      MemberRuntime runtime,
       Proposer proposer,
       SessionTable table,
       ClusterMemberView members,
@@ -66,6 +68,8 @@ public final class ReplicaConsistencyChecker {
       NodeTuning tuning,
       NodeConfig config,
       OutvotedFlag outvoted) {
+    this.runtime = runtime;
+    this.markedNanos = runtime.nanoTime();
     this.audience = config.log().audience();
     this.self = config.name();
     this.outvoted = outvoted;
@@ -164,20 +168,20 @@ public final class ReplicaConsistencyChecker {
     long markIndex = marks.isEmpty() ? 0 : marks.get(marks.size() - 1).index();
     if (markIndex != lastMarkIndex) {
       lastMarkIndex = markIndex;
-      markedNanos = System.nanoTime();
+      markedNanos = runtime.nanoTime();
     }
     // A follower steps in after two intervals, because a leader that has missed a change sees no
     // reason to compare. One that has missed the leader's request needs a digest of its own sooner.
     int intervals = isLeader || DigestComparison.hasDiverged(report, self) ? 1 : 2;
     if (!hasQuorum
         || proposing
-        || (System.nanoTime() - markedNanos) / intervals < interval.toNanos()) {
+        || (runtime.nanoTime() - markedNanos) / intervals < interval.toNanos()) {
       return;
     }
     if (report.differs() || outvoted.isSet() || hasStateChangedSinceLastDigest()) {
       startComparison();
     } else if (!isLeader) {
-      markedNanos = System.nanoTime();
+      markedNanos = runtime.nanoTime();
     }
   }
 
@@ -199,7 +203,7 @@ public final class ReplicaConsistencyChecker {
   }
 
   private void startComparison() {
-    markedNanos = System.nanoTime();
+    markedNanos = runtime.nanoTime();
     proposing = true;
     var unused =
         proposeDigestCheckpoint()
@@ -257,7 +261,7 @@ public final class ReplicaConsistencyChecker {
    */
   private CompletableFuture<Long> proposeDigestCheckpoint() {
     return proposer
-        .propose(EntryCodec.encode(new Entry.Mark(UUID.randomUUID())), tuning.commandTimeout())
+        .propose(EntryCodec.encode(new Entry.Mark(runtime.newId())), tuning.commandTimeout())
         .thenApply(Committed::index);
   }
 
@@ -269,7 +273,7 @@ public final class ReplicaConsistencyChecker {
    *     with {@link LogUnavailableException} if the entry cannot be committed
    */
   public CompletableFuture<DigestReport> compareMemberDigests() {
-    long until = System.nanoTime() + tuning.commandTimeout().toNanos();
+    long until = runtime.nanoTime() + tuning.commandTimeout().toNanos();
     CompletableFuture<DigestReport> done = new CompletableFuture<>();
     var unused =
         proposeDigestCheckpoint()
@@ -297,7 +301,7 @@ public final class ReplicaConsistencyChecker {
       long index, long deadlineNanos, CompletableFuture<DigestReport> done) {
     DigestReport report = compareLastReportedDigests(index);
     if (!DigestComparison.isAwaitingDigestFromReachableMember(report, index)
-        || System.nanoTime() - deadlineNanos >= 0) {
+        || runtime.nanoTime() - deadlineNanos >= 0) {
       done.complete(report);
     } else {
       var unused =

@@ -3,6 +3,7 @@ package io.ssyncd.node.members;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
@@ -49,10 +50,11 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
    */
   private static final Duration RECHECK_INTERVAL = Duration.ofMillis(200);
 
+  private final MemberRuntime runtime;
   private final ClusterMemberView members;
   private final SessionTable table;
   private final SortedSet<Integer> supportedFormats;
-  private final long begunNanos = System.nanoTime();
+  private final long begunNanos;
   private final Map<Integer, CachedCompatibilityResult> cachedChecks = new HashMap<>();
   private long epoch = -1;
 
@@ -66,7 +68,12 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
    * @param services the codes of this member's cluster services, such as file sets and datasets
    */
   public RollingUpgradeGate(
-      ClusterMemberView members, SessionTable table, Collection<Integer> services) {
+      MemberRuntime runtime,
+      ClusterMemberView members,
+      SessionTable table,
+      Collection<Integer> services) {
+    this.runtime = runtime;
+    this.begunNanos = runtime.nanoTime();
     this.members = members;
     this.table = table;
     SortedSet<Integer> formats = new TreeSet<>(services);
@@ -99,7 +106,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
       epoch = now;
       cachedChecks.clear();
     }
-    long at = System.nanoTime();
+    long at = runtime.nanoTime();
     CachedCompatibilityResult before = cachedChecks.get(formatCode);
     if (before != null
         && (before.proposalsAllowed()

@@ -11,6 +11,7 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.peer.ProposingEndpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
@@ -57,6 +58,7 @@ public final class ProposalRouter implements ProposalChannel {
    * @param aheadMs converts this host's timestamps to those of the replicated state
    */
   public ProposalRouter(
+      MemberRuntime runtime,
       String self,
       ReplicatedLog raft,
       SessionTable table,
@@ -69,7 +71,7 @@ public final class ProposalRouter implements ProposalChannel {
     this.raft = raft;
     this.table = table;
     this.lastKnown = lastKnown;
-    this.localTimeState = ClockAdjustedTableView.ofLastKnown(lastKnown::current, aheadMs);
+    this.localTimeState = ClockAdjustedTableView.ofLastKnown(runtime, lastKnown::current, aheadMs);
     this.aheadMs = aheadMs;
     this.caughtUp = caughtUp;
     this.feeds = feeds;

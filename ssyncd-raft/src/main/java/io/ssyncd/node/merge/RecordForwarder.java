@@ -7,9 +7,10 @@ import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.feed.LocalChangeForwardingSwitch;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
@@ -64,6 +65,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
    */
   private static final Duration VIP_SLACK = Duration.ofMillis(250);
 
+  private final MemberRuntime runtime;
   private final NodeLoop thread;
   private final BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender;
   private final LongSupplier aheadMs;
@@ -106,6 +108,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
    * @param wake schedules a call of {@link #sendNextBatchToLeader}
    */
   RecordForwarder(
+      MemberRuntime runtime,
       LocalFeed local,
       TableView table,
       BooleanSupplier readsLabels,
@@ -114,6 +117,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
       LongSupplier aheadMs,
       Runnable onRecordQueued,
       Runnable wake) {
+    this.runtime = runtime;
     this.local = local;
     this.table = table;
     this.readsLabels = readsLabels;
@@ -283,7 +287,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
    * sessions use the cluster time, and all other records use this host's clock.
    */
   private long nowMs() {
-    HostClock clock = HostClock.system();
+    HostClock clock = runtime.hostClock();
     Kind kind = local.feed().kind();
     return kind.isProxy()
         ? clock.clusterTimeMillis()

@@ -7,10 +7,11 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
@@ -61,6 +62,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
    */
   public record ForwardingThreads(NodeLoop node, NodeLoop sender, NodeLoop vipPoller) {}
 
+  private final MemberRuntime runtime;
   private final String self;
   private final ReplicatedLog raft;
   private final TableView table;
@@ -95,6 +97,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
    *     follower. It is called on the node thread.
    */
   public RecordMergeCoordinator(
+      MemberRuntime runtime,
       String self,
       ReplicatedLog raft,
       Supplier<TableView> table,
@@ -104,9 +107,10 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
       LocalVipMonitor vipMonitor,
       Supplier<@Nullable LeaderFeeds> leading,
       ForwardingThreads threads) {
+    this.runtime = runtime;
     this.self = self;
     this.raft = raft;
-    this.table = ClockAdjustedTableView.ofLastKnown(table, aheadMs);
+    this.table = ClockAdjustedTableView.ofLastKnown(runtime, table, aheadMs);
     this.aheadMs = aheadMs;
     this.readsLabels = readsLabels;
     this.caughtUp = caughtUp;
@@ -119,6 +123,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
     if (local.canReportChangesOnFollower()) {
       RecordForwarder forwarder =
           new RecordForwarder(
+              runtime,
               local,
               table,
               readsLabels,
@@ -147,7 +152,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
    */
   public void tick(List<LocalFeed> feeds) {
     if (vipMonitor.vipWatch().mayHoldVip()) {
-      vipSeenNanos = System.nanoTime();
+      vipSeenNanos = runtime.nanoTime();
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
@@ -186,7 +191,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
       return Duration.ZERO;
     }
     Long seen = vipSeenNanos;
-    return seen == null ? NEVER : Duration.ofNanos(System.nanoTime() - seen);
+    return seen == null ? NEVER : Duration.ofNanos(runtime.nanoTime() - seen);
   }
 
   private void onForwardingRetryTimerExpired() {

@@ -4,8 +4,9 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.NodeConfig.Probe;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.probe.ProbeResult.Outcome;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -65,12 +66,14 @@ final class ProbeClient {
       Pattern.compile(
           "(?i)location:[ \t]*(?:(https?)://(?:\\[[^]]*]|[^/:?#]*)(?::([1-9]\\d{0,4}))?)?");
 
+  private final MemberRuntime runtime;
   private final NodeLoop timers;
   private final Map<Target, Map<String, String>> cookieJars = new ConcurrentHashMap<>();
 
   private record Target(Probe probe, InetAddress address) {}
 
-  ProbeClient(NodeLoop timers) {
+  ProbeClient(MemberRuntime runtime, NodeLoop timers) {
+    this.runtime = runtime;
     this.timers = timers;
   }
 
@@ -118,7 +121,7 @@ final class ProbeClient {
         close();
         throw new IOException("TLS is unavailable: " + e.getMessage(), e);
       }
-      startedNanos = System.nanoTime();
+      startedNanos = runtime.nanoTime();
       // A read timeout would not stop a server that sends one byte at a time.
       NodeLoop.Timer deadline =
           timers.schedule(
@@ -277,7 +280,7 @@ final class ProbeClient {
     }
 
     private ProbeResult result(Outcome outcome, String cause) {
-      Duration duration = Duration.ofNanos(System.nanoTime() - startedNanos);
+      Duration duration = Duration.ofNanos(runtime.nanoTime() - startedNanos);
       return new ProbeResult(probe.name(), outcome, cause, duration, certificate, ownRedirectPort);
     }
 

@@ -4,7 +4,6 @@ import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeStatus.ProbeStatus.State;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.probe.ProbeRound.Attempt;
@@ -12,6 +11,8 @@ import io.ssyncd.node.probe.ProbeRound.Finding;
 import io.ssyncd.node.probe.ProbeRound.Kind;
 import io.ssyncd.node.probe.ProbeRound.Listener;
 import io.ssyncd.node.probe.ProbeRound.Peer;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
@@ -75,6 +76,7 @@ public final class ProbeMonitor implements AutoCloseable {
       Consumer<Boolean> onBeingProbed,
       Consumer<String> onFailedOnVip) {}
 
+  private final MemberRuntime runtime;
   private final ProbeRunner runner;
   private final Context context;
   private final NodeLoop thread;
@@ -83,10 +85,11 @@ public final class ProbeMonitor implements AutoCloseable {
   private volatile Map<String, Readiness> subjects = Map.of();
   private volatile @Nullable Bytes encodedReports;
 
-  public ProbeMonitor(ProbeRunner runner, Context context) {
+  public ProbeMonitor(MemberRuntime runtime, ProbeRunner runner, Context context) {
+    this.runtime = runtime;
     this.runner = runner;
     this.context = context;
-    this.thread = new NodeLoop("ssyncd-probe-monitor-" + context.self());
+    this.thread = runtime.newLoop("ssyncd-probe-monitor-" + context.self());
   }
 
   /** Starts to watch the runner's current probes. An unchanged probe keeps its verdict. */
@@ -237,7 +240,7 @@ public final class ProbeMonitor implements AutoCloseable {
       if (watches.get(probe) != this) {
         return;
       }
-      long startedNanos = System.nanoTime();
+      long startedNanos = runtime.nanoTime();
       var unused =
           CompletableFuture.completedFuture(this)
               .thenCompose(Watch::runRound)
@@ -250,7 +253,7 @@ public final class ProbeMonitor implements AutoCloseable {
                         error == null ? interval : context.interval().multipliedBy(30);
                     NodeLoop.Timer unusedNext =
                         thread.schedule(
-                            period.minusNanos(System.nanoTime() - startedNanos), this::startRound);
+                            period.minusNanos(runtime.nanoTime() - startedNanos), this::startRound);
                     long ended = roundNumber;
                     // A proxy reports a changed session shortly after it has responded.
                     NodeLoop.Timer unusedEnd =

@@ -4,11 +4,11 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeConfig.Probes;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.VipWatch;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -19,9 +19,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.SynchronousQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Has a member run a probe once, and runs probes for other members. The member that sends a probe
@@ -39,6 +36,7 @@ public final class ProbeRunner implements AutoCloseable {
   /** How much longer than a probe's timeout the prober may take to report the result. */
   private static final Duration REPORT_TIMEOUT = Duration.ofSeconds(1);
 
+  private final MemberRuntime runtime;
   private final String self;
   private final ReplicatedLog raft;
   private final VipWatch.HostNetworkState host;
@@ -48,21 +46,19 @@ public final class ProbeRunner implements AutoCloseable {
   private volatile Probes config;
 
   public ProbeRunner(
-      String self, Probes config, ReplicatedLog raft, VipWatch.HostNetworkState host) {
+      MemberRuntime runtime,
+      String self,
+      Probes config,
+      ReplicatedLog raft,
+      VipWatch.HostNetworkState host) {
+    this.runtime = runtime;
     this.self = self;
     this.config = config;
     this.raft = raft;
     this.host = host;
-    this.timers = new NodeLoop("ssyncd-probe-timer-" + self);
-    this.client = new ProbeClient(timers);
-    this.threads =
-        new ThreadPoolExecutor(
-            0,
-            MAX_RUNNING,
-            30,
-            TimeUnit.SECONDS,
-            new SynchronousQueue<>(),
-            Threads.daemonFactory("ssyncd-probe-" + self));
+    this.timers = runtime.newLoop("ssyncd-probe-timer-" + self);
+    this.client = new ProbeClient(runtime, timers);
+    this.threads = runtime.newPool("ssyncd-probe-" + self, MAX_RUNNING, /* maxQueued= */ 0);
   }
 
   public void reconfigure(Probes next) {
@@ -106,14 +102,13 @@ public final class ProbeRunner implements AutoCloseable {
             ? runHere(request)
             : raft.ask(prober, ProbeCodec.encode(request))
                 .thenApply(response -> ProbeCodec.decodeResult(name, response));
-    return result
-        .exceptionally(
+    return runtime.completeOnTimeout(
+        result.exceptionally(
             error ->
-                ProbeResult.notRun(name, prober + " is unreachable or runs a release before 1.2.0"))
-        .completeOnTimeout(
-            ProbeResult.notRun(name, prober + " did not report a result in time"),
-            timeout.plus(REPORT_TIMEOUT).toMillis(),
-            TimeUnit.MILLISECONDS);
+                ProbeResult.notRun(
+                    name, prober + " is unreachable or runs a release before 1.2.0")),
+        ProbeResult.notRun(name, prober + " did not report a result in time"),
+        timeout.plus(REPORT_TIMEOUT));
   }
 
   /** Returns a handler for other members' requests, which passes on those of other types. */

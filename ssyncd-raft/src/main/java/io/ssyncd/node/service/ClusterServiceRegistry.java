@@ -12,6 +12,7 @@ import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.peer.OutvotedListener;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
@@ -26,7 +27,6 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,6 +45,7 @@ public final class ClusterServiceRegistry {
 
   private static final Logger log = LoggerFactory.getLogger(ClusterServiceRegistry.class);
 
+  private final MemberRuntime runtime;
   private final SortedMap<Integer, ClusterService> services = new TreeMap<>();
   private final SortedMap<Integer, Bytes> statusMessages = new ConcurrentSkipListMap<>();
 
@@ -52,7 +53,8 @@ public final class ClusterServiceRegistry {
    * @throws IllegalArgumentException if there are too many services, or a service code is invalid
    *     or duplicated
    */
-  public ClusterServiceRegistry(List<ClusterService> all) {
+  public ClusterServiceRegistry(MemberRuntime runtime, List<ClusterService> all) {
+    this.runtime = runtime;
     if (all.size() > MAX_SERVICES) {
       throw new IllegalArgumentException(
           all.size() + " cluster services are registered, but the limit is " + MAX_SERVICES);
@@ -151,8 +153,8 @@ public final class ClusterServiceRegistry {
   public CompletableFuture<Void> transferLeadershipWithin(
       Duration limit, ReplicatedLog raft, String successor) {
     return transferAfter(
-        invokeOnAllServices(service -> service.beforeTransfer(successor))
-            .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS)
+        runtime
+            .orTimeout(invokeOnAllServices(service -> service.beforeTransfer(successor)), limit)
             .exceptionally(
                 error -> {
                   log.warn(

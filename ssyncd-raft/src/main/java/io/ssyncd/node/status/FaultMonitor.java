@@ -1,8 +1,8 @@
 package io.ssyncd.node.status;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.members.FaultReport;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -42,7 +42,7 @@ public final class FaultMonitor {
    * @param interval the time between two samples while this member has a fault
    */
   public void start(NodeLoop loop, Duration interval) {
-    scheduleNext(loop, interval, NodeLoop.loggingFailures(this::sample));
+    scheduleNext(loop, interval, loop.loggingFailures(this::sample));
   }
 
   private void scheduleNext(NodeLoop loop, Duration interval, Runnable sample) {

@@ -3,8 +3,8 @@ package io.ssyncd.node.status;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.node.LeaderChange;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
 public final class LeaderChangeHistory {
   static final int MAX_CHANGES = 32;
 
+  private final MemberRuntime runtime;
   private final Duration statusMaxAge;
   private final Deque<LeaderChange> changes = new ArrayDeque<>();
   private @Nullable String leader;
@@ -39,7 +40,8 @@ public final class LeaderChangeHistory {
   /**
    * @param statusMaxAge the maximum age of a member's status message
    */
-  public LeaderChangeHistory(Duration statusMaxAge) {
+  public LeaderChangeHistory(MemberRuntime runtime, Duration statusMaxAge) {
+    this.runtime = runtime;
     this.statusMaxAge = statusMaxAge;
   }
 
@@ -53,7 +55,7 @@ public final class LeaderChangeHistory {
    */
   public synchronized void updateFromRaftStatus(
       LogStatus log, Function<String, @Nullable NodeState> stateOfMember) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     String currentLeader = log.leader();
     if (currentLeader == null) {
       if (leaderlessNanos == null) {
@@ -75,7 +77,7 @@ public final class LeaderChangeHistory {
       String currentLeader, long inTerm, long now, @Nullable NodeState state) {
     boolean first = lastLeader == null;
     long leaderless = leaderlessNanos == null ? 0 : (now - leaderlessNanos) / 1_000_000;
-    add(new LeaderChange(inTerm, lastLeader, currentLeader, Instant.now(), leaderless, null, null));
+    add(new LeaderChange(inTerm, lastLeader, currentLeader, runtime.now(), leaderless, null, null));
     leader = currentLeader;
     lastLeader = currentLeader;
     term = inTerm;

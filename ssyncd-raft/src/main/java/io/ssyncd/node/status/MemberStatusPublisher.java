@@ -15,6 +15,7 @@ import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Bytes;
@@ -48,11 +49,12 @@ public final class MemberStatusPublisher {
   private final PostPurgeLogCompactor purged;
   private final FaultMonitor faults;
   private final ReadinessMonitor monitor;
-  private final long startedMs = System.currentTimeMillis();
+  private final long startedMs;
   private @Nullable MemberStatusMessage last;
   private byte[] published = new byte[0];
 
   public MemberStatusPublisher(
+      MemberRuntime runtime,
       ReplicatedLog raft,
       Supplier<LeaderPromotion.Snapshot> promotion,
       LocalFeedRegistry feeds,
@@ -64,6 +66,7 @@ public final class MemberStatusPublisher {
       FaultMonitor faults,
       PostPurgeLogCompactor purged,
       ReadinessMonitor monitor) {
+    this.startedMs = runtime.currentTimeMillis();
     this.raft = raft;
     this.promotion = promotion;
     this.feeds = feeds;

@@ -5,6 +5,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.leader.LeaderPromotion;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Supplier;
@@ -20,23 +21,27 @@ import org.slf4j.LoggerFactory;
 public final class NodeStateChangeNotifier {
   private static final Logger log = LoggerFactory.getLogger(NodeStateChangeNotifier.class);
 
+  private final MemberRuntime runtime;
   private final ReplicatedLog raft;
   private final Supplier<LeaderPromotion.Snapshot> promotion;
   private final Duration quorumGracePeriod;
   private final List<NodeChange.Listener> listeners;
   private @Nullable NodeState reportedState;
   private boolean quorum;
-  private long quorumSeenNanos = System.nanoTime();
+  private long quorumSeenNanos;
 
   /**
    * @param quorumGracePeriod how long the quorum may be missing before its loss is reported
    * @param listeners the listeners to notify; the list may grow later
    */
   public NodeStateChangeNotifier(
+      MemberRuntime runtime,
       ReplicatedLog raft,
       Supplier<LeaderPromotion.Snapshot> promotion,
       Duration quorumGracePeriod,
       List<NodeChange.Listener> listeners) {
+    this.runtime = runtime;
+    this.quorumSeenNanos = runtime.nanoTime();
     this.raft = raft;
     this.promotion = promotion;
     this.quorumGracePeriod = quorumGracePeriod;
@@ -61,7 +66,7 @@ public final class NodeStateChangeNotifier {
    * lasted for {@link #quorumGracePeriod}, so call this method at a much shorter interval.
    */
   public void tick(LogStatus status) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (status.quorum()) {
       quorumSeenNanos = now;
     }

@@ -24,6 +24,7 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.FaultReport;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.RecordWarning;
@@ -47,6 +48,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Assembles a {@link NodeStatus} from the member's components. Thread-safe; never blocks. */
 public final class NodeStatusAssembler {
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final ReplicatedLog raft;
   private final SessionTable table;
@@ -62,7 +64,7 @@ public final class NodeStatusAssembler {
   private final LeadershipController leadership;
   private final List<Supplier<@Nullable Warning>> warningSources;
   private final Supplier<Stream<StatusPart>> statusParts;
-  private final Instant since = Instant.now();
+  private final Instant since;
 
   /**
    * @param vipStatus supplies the status of the VIP and the track file
@@ -72,6 +74,7 @@ public final class NodeStatusAssembler {
    *     status; the daemon registers some of them after startup
    */
   public NodeStatusAssembler(
+      MemberRuntime runtime,
       NodeConfig config,
       ReplicatedLog raft,
       SessionTable table,
@@ -87,6 +90,8 @@ public final class NodeStatusAssembler {
       LeadershipController leadership,
       List<Supplier<@Nullable Warning>> warningSources,
       Supplier<Stream<StatusPart>> statusParts) {
+    this.runtime = runtime;
+    this.since = runtime.now();
     this.config = config;
     this.raft = raft;
     this.table = table;
@@ -132,7 +137,7 @@ public final class NodeStatusAssembler {
         buildFeedStatuses(),
         buildQueueStatuses(),
         List.copyOf(warnings),
-        gate.membersBlockingUpgrade(view.leads(), System.nanoTime()),
+        gate.membersBlockingUpgrade(view.leads(), runtime.nanoTime()),
         readiness.probes().overview().statuses());
   }
 
@@ -268,7 +273,7 @@ public final class NodeStatusAssembler {
     warnings.addAll(members.keepalivedAgreement().warnings());
     vipMonitor.warnings().forEach(warnings::add);
     warnings.addAll(leadership.warnings());
-    warnings.addAll(readiness.probes().overview().warnings(Instant.now()));
+    warnings.addAll(readiness.probes().overview().warnings(runtime.now()));
     Stream.concat(Stream.of(feeds::tooManyFeedsWarning), warningSources.stream())
         .map(Supplier::get)
         .filter(java.util.Objects::nonNull)
@@ -363,7 +368,7 @@ public final class NodeStatusAssembler {
       LeaderPromotion.Snapshot promotionSnapshot, List<Warning> warnings) {
     boolean promoting =
         promotionSnapshot.leads() && !promotionSnapshot.allRecordsRestored() && !config.witness();
-    long age = System.nanoTime() - promotionSnapshot.electedNanos();
+    long age = runtime.nanoTime() - promotionSnapshot.electedNanos();
     if (promoting && age >= config.promotion().deadline().toNanos()) {
       String missing = feeds.describeUnfinishedWrites();
       warnings.add(

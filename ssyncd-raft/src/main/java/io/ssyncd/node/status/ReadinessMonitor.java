@@ -16,6 +16,7 @@ import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.probe.ProbeMonitor;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.WarningSubjectNames;
@@ -44,6 +45,7 @@ public final class ReadinessMonitor {
    */
   private static final Duration MAX_AGE = Duration.ofSeconds(3);
 
+  private final MemberRuntime runtime;
   private final NodeConfig config;
   private final ReadinessInputs inputs;
   private volatile NodeConfig.Materialise standbySyncConfig;
@@ -77,7 +79,8 @@ public final class ReadinessMonitor {
       BooleanSupplier caughtUp,
       StandbyRunsProxiesMarkerFile marker) {}
 
-  public ReadinessMonitor(NodeConfig config, ReadinessInputs inputs) {
+  public ReadinessMonitor(MemberRuntime runtime, NodeConfig config, ReadinessInputs inputs) {
+    this.runtime = runtime;
     this.config = config;
     this.inputs = inputs;
     this.standbySyncConfig = config.materialise();
@@ -86,7 +89,7 @@ public final class ReadinessMonitor {
             Map.of(
                 MemberReadiness.DAEMON,
                 Readiness.catchingUp("the member is starting", 0, Duration.ZERO)));
-    this.result = new CachedReadiness(first, first, System.nanoTime());
+    this.result = new CachedReadiness(first, first, runtime.nanoTime());
   }
 
   public void reconfigure(NodeConfig next) {
@@ -107,7 +110,7 @@ public final class ReadinessMonitor {
    */
   public MemberReadiness reportedReadiness() {
     CachedReadiness last = result;
-    return System.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
+    return runtime.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
         ? last.reportedReadiness()
         : last.reportedReadiness()
             .with(MemberReadiness.DAEMON, Readiness.notReady("the member's main loop is stalled"));
@@ -115,7 +118,7 @@ public final class ReadinessMonitor {
 
   /** Computes the readiness again. Call it several times a second. */
   public void recompute() {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     boolean leads = inputs.promotion().get().leads();
     Map<String, Readiness> subjects = new TreeMap<>();
     if (!config.witness()) {
@@ -144,7 +147,7 @@ public final class ReadinessMonitor {
       }
     }
     MemberReadiness own = MemberReadiness.of(subjects);
-    inputs.servingRecord().update(appearsToServe(own), System.currentTimeMillis());
+    inputs.servingRecord().update(appearsToServe(own), runtime.currentTimeMillis());
     addResourceIfNotReady(
         subjects,
         MemberReadiness.CLUSTER,

@@ -1,6 +1,7 @@
 package io.ssyncd.node.vip;
 
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -30,6 +31,7 @@ final class HeartbeatFile {
   /** After a start or a hang, these heartbeats give the policy time to learn where the VIP is. */
   private static final int BEATS_UNTIL_STEADY = 4;
 
+  private final MemberRuntime runtime;
   private final Path file;
   private final Path pidFile;
   private volatile int beatsInARow;
@@ -37,7 +39,8 @@ final class HeartbeatFile {
   private boolean failing;
   private boolean closed;
 
-  HeartbeatFile(Path file) {
+  HeartbeatFile(MemberRuntime runtime, Path file) {
+    this.runtime = runtime;
     this.file = file.toAbsolutePath();
     this.pidFile = sibling(".pid");
   }
@@ -53,14 +56,14 @@ final class HeartbeatFile {
   }
 
   private boolean isCurrent() {
-    return System.nanoTime() - lastBeatNanos < MAX_AGE.toNanos();
+    return runtime.nanoTime() - lastBeatNanos < MAX_AGE.toNanos();
   }
 
   /**
    * Returns the heartbeat file next to the track file, or else next to the notify FIFO. Returns
    * empty on a witness or if neither is configured.
    */
-  static Optional<HeartbeatFile> fromConfig(NodeConfig config) {
+  static Optional<HeartbeatFile> fromConfig(MemberRuntime runtime, NodeConfig config) {
     return config
         .promotion()
         .trackFile()
@@ -68,7 +71,8 @@ final class HeartbeatFile {
         .filter(neighbour -> !config.witness())
         .map(
             neighbour ->
-                new HeartbeatFile(neighbour.resolveSibling(neighbour.getFileName() + ".alive")));
+                new HeartbeatFile(
+                    runtime, neighbour.resolveSibling(neighbour.getFileName() + ".alive")));
   }
 
   /**
@@ -80,7 +84,7 @@ final class HeartbeatFile {
       return;
     }
     beatsInARow = isCurrent() ? Math.min(beatsInARow + 1, BEATS_UNTIL_STEADY) : 1;
-    lastBeatNanos = System.nanoTime();
+    lastBeatNanos = runtime.nanoTime();
     try {
       if (beatsInARow == 1 || failing) {
         SingleNumberFileWriter.replaceFileAtomically(pidFile, ProcessHandle.current().pid());

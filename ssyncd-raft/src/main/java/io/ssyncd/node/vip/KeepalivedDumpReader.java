@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.KeepalivedDump.Link;
 import java.io.IOException;
 import java.io.InputStream;
@@ -76,10 +77,16 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
 
   private static final Pattern DYING = Pattern.compile("\nState:\t[ZX]|\nCoreDumping:\t1");
 
+  private final MemberRuntime runtime;
+
   /** Whether keepalived died during a dump, and {@link #CRASH_MARK} could not be written. */
   private boolean hasUnmarkedCrash;
 
   private boolean diedDuringLastDump;
+
+  KeepalivedDumpReader(MemberRuntime runtime) {
+    this.runtime = runtime;
+  }
 
   /** keepalived blocks the signals that it handles, because it reads them from a signalfd. */
   private record KeepalivedProcess(Path directory, Path parent, boolean handlesSignal) {}
@@ -110,12 +117,13 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
               .toList();
       signal(process);
       try {
-        instances.addAll(awaitDump(directories, before, links, instances, TIMEOUT).instances());
+        instances.addAll(
+            awaitDump(runtime, directories, before, links, instances, TIMEOUT).instances());
       } catch (IOException e) {
         stopDumpsIfAnyDied(process, children, crashMark);
         throw e;
       }
-      Thread.sleep(CRASH_WAIT.toMillis());
+      runtime.sleep(CRASH_WAIT);
       stopDumpsIfAnyDied(process, children, crashMark);
     }
     return new KeepalivedDump(List.copyOf(instances), links);
@@ -150,8 +158,8 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
     }
   }
 
-  private static boolean keepsRunning(Path process) throws InterruptedException {
-    Thread.sleep(CRASH_WAIT.toMillis());
+  private boolean keepsRunning(Path process) throws InterruptedException {
+    runtime.sleep(CRASH_WAIT);
     return !hasDied(process);
   }
 
@@ -273,6 +281,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
    * @param known the instances of the daemons that have already responded
    */
   static KeepalivedDump awaitDump(
+      MemberRuntime runtime,
       Set<Path> directories,
       Map<Path, Map<String, Object>> before,
       Set<Link> links,
@@ -280,9 +289,9 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
       Duration timeout)
       throws IOException, InterruptedException {
     String problem = "keepalived wrote no keepalived.data to " + directories.iterator().next();
-    long start = System.nanoTime();
+    long start = runtime.nanoTime();
     do {
-      Thread.sleep(POLL_INTERVAL.toMillis());
+      runtime.sleep(POLL_INTERVAL);
       for (var file : listDumps(directories).entrySet()) {
         if (!file.getValue().equals(before.get(file.getKey()))) {
           Optional<KeepalivedDump> dump = KeepalivedDump.parse(read(file.getKey()));
@@ -296,7 +305,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
           }
         }
       }
-    } while (System.nanoTime() - start < timeout.toNanos());
+    } while (runtime.nanoTime() - start < timeout.toNanos());
     throw new IOException(problem);
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vrrp.VrrpReceiver;
 import io.ssyncd.node.vrrp.VrrpReceiver.Transport;
 import java.io.IOException;
@@ -28,6 +29,12 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
       Pattern.compile(
           "(?m)^ *\\d+: [0-9A-F]+:00(70|33) \\S+ \\S+ [0-9A-F]+:([0-9A-F]+)(?: +\\S+){2}"
               + " +(\\d+) +\\S+ +(\\d+) ");
+
+  private final MemberRuntime runtime;
+
+  KernelNetworkState(MemberRuntime runtime) {
+    this.runtime = runtime;
+  }
 
   @Override
   public boolean hasAddress(InetAddress address) throws SocketException {
@@ -100,6 +107,6 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
 
   @Override
   public Optional<KeepalivedDumpSource> keepalived() {
-    return Optional.of(new KeepalivedDumpReader());
+    return Optional.of(new KeepalivedDumpReader(runtime));
   }
 }

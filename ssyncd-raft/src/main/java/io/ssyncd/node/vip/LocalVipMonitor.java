@@ -3,7 +3,8 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.VipWarning;
 import java.net.InetAddress;
 import java.time.Duration;
@@ -30,6 +31,7 @@ public final class LocalVipMonitor implements AutoCloseable {
    */
   private static final Duration REPOLL_DELAY = Duration.ofMillis(50);
 
+  private final MemberRuntime runtime;
   private final VipWatch vip;
   private final NodeLoop pollLoop;
   private final Runnable onVipMoved;
@@ -57,15 +59,21 @@ public final class LocalVipMonitor implements AutoCloseable {
    * @param onVipMoved called on that thread when the VIP has arrived or left
    */
   public LocalVipMonitor(
-      NodeConfig config, VipWatch.HostNetworkState host, NodeLoop pollLoop, Runnable onVipMoved) {
+      MemberRuntime runtime,
+      NodeConfig config,
+      VipWatch.HostNetworkState host,
+      NodeLoop pollLoop,
+      Runnable onVipMoved) {
+    this.runtime = runtime;
     NodeConfig.Following following = config.promotion().following();
     boolean readsNotifyFifo = following.notifyFifo().isPresent() && !config.witness();
     this.pollLoop = pollLoop;
     this.onVipMoved = onVipMoved;
-    this.states = readsNotifyFifo ? new VrrpStateTracker(following.instances()) : null;
+    this.states = readsNotifyFifo ? new VrrpStateTracker(runtime, following.instances()) : null;
     this.fifo =
         readsNotifyFifo
-            ? new NotifyFifo(following.notifyFifo().get(), config.name(), this::onNotification)
+            ? new NotifyFifo(
+                runtime, following.notifyFifo().get(), config.name(), this::onNotification)
             : null;
     this.vip = new VipWatch(config.promotion().vip(), host, states);
     this.talksToKeepalived =
@@ -88,7 +96,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     this.vrrp = new VrrpMonitor(host, () -> new VrrpCheck(addresses, talksToKeepalived));
     this.refusal =
         new VipIneligibilityDetector(
-            states == null ? new VrrpStateTracker(List.of()) : states,
+            states == null ? new VrrpStateTracker(runtime, List.of()) : states,
             config.promotion().drawsAddress());
   }
 
@@ -117,7 +125,7 @@ public final class LocalVipMonitor implements AutoCloseable {
           () -> {
             activeActive = isActiveActive.getAsBoolean();
             if (activeActive) {
-              dumps.poll(System.nanoTime());
+              dumps.poll(runtime.nanoTime());
               ignoresMaintenanceFile =
                   dumps.allInstances().stream()
                       .anyMatch(KeepalivedDump.Instance::ignoresMaintenanceFile);
@@ -138,7 +146,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
     if (monitor != null) {
       loop.scheduleRepeating(
-          KeepalivedConfigMonitor.POLL_INTERVAL, () -> monitor.poll(System.nanoTime()));
+          KeepalivedConfigMonitor.POLL_INTERVAL, () -> monitor.poll(runtime.nanoTime()));
     }
   }
 
@@ -199,7 +207,7 @@ public final class LocalVipMonitor implements AutoCloseable {
             trackFileValue,
             verdict == null ? 0 : verdict.lowestPriority(),
             obstacle,
-            System.nanoTime());
+            runtime.nanoTime());
     refusalReason = reason;
     Readiness loaded = readinessOfKeepalivedConfig();
     if (reason == null) {
@@ -257,7 +265,7 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   /** Polls without waiting for the next interval. The future completes after that poll. */
   public CompletableFuture<Void> pollNow() {
-    return CompletableFuture.runAsync(NodeLoop.loggingFailures(this::poll), pollLoop);
+    return CompletableFuture.runAsync(pollLoop.loggingFailures(this::poll), pollLoop);
   }
 
   /** Like {@link #pollNow}, but checks only the VIP's location, so it may be called often. */

@@ -1,8 +1,8 @@
 package io.ssyncd.node.vip;
 
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -37,9 +37,10 @@ final class NotifyFifo implements AutoCloseable {
   private static final Duration REOPEN_DELAY = Duration.ofMillis(500);
   private static final Logger log = LoggerFactory.getLogger(NotifyFifo.class);
 
+  private final MemberRuntime runtime;
   private final Path file;
   private final VrrpLineDecoder lines;
-  private final Thread reader;
+  private final String member;
   private boolean closed;
   private @Nullable FileChannel openChannel;
   private @Nullable Object openKey;
@@ -51,14 +52,16 @@ final class NotifyFifo implements AutoCloseable {
    * @param member the member's name, used in the thread name
    * @param lineConsumer receives each parsed line on the reader thread
    */
-  NotifyFifo(Path file, String member, Consumer<VrrpNotification> lineConsumer) {
+  NotifyFifo(
+      MemberRuntime runtime, Path file, String member, Consumer<VrrpNotification> lineConsumer) {
+    this.runtime = runtime;
     this.file = file;
     this.lines = new VrrpLineDecoder(lineConsumer);
-    this.reader = Threads.newDaemon("ssyncd-keepalived-" + member, this::run);
+    this.member = member;
   }
 
   void start() {
-    reader.start();
+    runtime.start("ssyncd-keepalived-" + member, this::run);
   }
 
   @Nullable Warning warning() {
@@ -97,7 +100,7 @@ final class NotifyFifo implements AutoCloseable {
       closed = true;
       last = openChannel;
       openChannel = null;
-      notifyAll();
+      runtime.wakeAll(this);
     }
     if (last != null) {
       closeQuietly(last);
@@ -188,16 +191,16 @@ final class NotifyFifo implements AutoCloseable {
   }
 
   private synchronized void waitBeforeReopen() {
-    long until = System.nanoTime() + REOPEN_DELAY.toNanos();
+    long until = runtime.nanoTime() + REOPEN_DELAY.toNanos();
     long left = REOPEN_DELAY.toMillis();
     while (!closed && left > 0) {
       try {
-        wait(left);
+        runtime.waitOn(this, Duration.ofMillis(left));
       } catch (InterruptedException e) {
         closed = true;
         Thread.currentThread().interrupt();
       }
-      left = (until - System.nanoTime()) / 1_000_000;
+      left = (until - runtime.nanoTime()) / 1_000_000;
     }
   }
 

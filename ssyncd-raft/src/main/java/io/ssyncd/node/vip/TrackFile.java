@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -72,6 +73,7 @@ public final class TrackFile {
 
   private static final Logger log = LoggerFactory.getLogger(TrackFile.class);
 
+  private final MemberRuntime runtime;
   private final Path file;
   private final Path stoppedFile;
   private final IntSupplier valueAfterExit;
@@ -96,7 +98,8 @@ public final class TrackFile {
   /**
    * @param valueAfterExit supplies the track value that applies after the daemon has exited
    */
-  public TrackFile(Path file, IntSupplier valueAfterExit) {
+  public TrackFile(MemberRuntime runtime, Path file, IntSupplier valueAfterExit) {
+    this.runtime = runtime;
     this.file = file.toAbsolutePath();
     this.stoppedFile = this.file.resolveSibling(this.file.getFileName() + ".stopped");
     this.valueAfterExit = valueAfterExit;
@@ -115,7 +118,7 @@ public final class TrackFile {
 
   public @Nullable Warning warning() {
     Long since = writingSince;
-    if (since != null && System.nanoTime() - since >= WRITE_HANG_THRESHOLD.toNanos()) {
+    if (since != null && runtime.nanoTime() - since >= WRITE_HANG_THRESHOLD.toNanos()) {
       return VipWarning.TRACK_FILE.createWarning(
           "Writing the track file "
               + file
@@ -149,7 +152,7 @@ public final class TrackFile {
   }
 
   private void writeValueOrWarn(int value) {
-    writingSince = System.nanoTime();
+    writingSince = runtime.nanoTime();
     try {
       Path directory = file.getParent();
       if (directory != null) {

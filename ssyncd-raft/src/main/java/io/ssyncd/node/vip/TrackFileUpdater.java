@@ -4,13 +4,13 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MaintenanceModeFlag;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.peer.ClientPorts;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -32,6 +32,7 @@ public final class TrackFileUpdater {
 
   private static final Logger log = LoggerFactory.getLogger(TrackFileUpdater.class);
 
+  private final MemberRuntime runtime;
   private final NodeLoop writer;
   private final boolean vipFollowsLeader;
   private final @Nullable TrackFile file;
@@ -46,10 +47,15 @@ public final class TrackFileUpdater {
   private final AtomicBoolean holdsVip = new AtomicBoolean();
   private volatile boolean closed;
 
-  public TrackFileUpdater(NodeConfig config, MaintenanceModeFlag maintenanceMode, NodeLoop writer) {
+  public TrackFileUpdater(
+      MemberRuntime runtime,
+      NodeConfig config,
+      MaintenanceModeFlag maintenanceMode,
+      NodeLoop writer) {
+    this.runtime = runtime;
     this.writer = writer;
     this.vipFollowsLeader = config.promotion().drawsAddress();
-    this.heartbeat = HeartbeatFile.fromConfig(config).orElse(null);
+    this.heartbeat = HeartbeatFile.fromConfig(runtime, config).orElse(null);
     this.guard =
         heartbeat == null ? null : new Guard(config.promotion(), config.dataDirectory(), heartbeat);
     if (guard != null) {
@@ -65,7 +71,11 @@ public final class TrackFileUpdater {
                     ? TrackFile.valueForGuard(value.get(), holdsVip.get())
                     : strict ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
     this.file =
-        config.promotion().trackFile().map(path -> new TrackFile(path, afterExit)).orElse(null);
+        config
+            .promotion()
+            .trackFile()
+            .map(path -> new TrackFile(runtime, path, afterExit))
+            .orElse(null);
   }
 
   /**
@@ -78,8 +88,7 @@ public final class TrackFileUpdater {
       return;
     }
     try {
-      CompletableFuture.runAsync(this::refresh, writer::execute)
-          .get(FIRST_WRITE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+      runtime.await(CompletableFuture.runAsync(this::refresh, writer), FIRST_WRITE_TIMEOUT);
     } catch (TimeoutException e) {
       log.warn(
           "The track file was not written within {} ms of startup. Check its disk.",

@@ -1,6 +1,7 @@
 package io.ssyncd.node.vip;
 
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vrrp.VrrpReceiver.Transport;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
@@ -66,7 +67,7 @@ public final class VipWatch {
     }
 
     /** The implementation that reads the real network state from the kernel. */
-    HostNetworkState KERNEL = new KernelNetworkState();
+    HostNetworkState KERNEL = new KernelNetworkState(MemberRuntime.system());
   }
 
   /**

@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import io.ssyncd.log.MinuteRation;
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -39,6 +40,7 @@ final class VrrpStateTracker {
 
   private static final Logger log = LoggerFactory.getLogger(VrrpStateTracker.class);
 
+  private final MemberRuntime runtime;
   private final Set<String> monitoredInstances;
   private final SortedMap<String, VrrpState> lastStates = new TreeMap<>();
   private final Map<String, Integer> priorities = new HashMap<>();
@@ -68,7 +70,8 @@ final class VrrpStateTracker {
   /**
    * @param monitoredInstances the names of the VRRP instances to monitor; empty for all
    */
-  VrrpStateTracker(List<String> monitoredInstances) {
+  VrrpStateTracker(MemberRuntime runtime, List<String> monitoredInstances) {
+    this.runtime = runtime;
     this.monitoredInstances = Set.copyOf(monitoredInstances);
   }
 
@@ -108,7 +111,7 @@ final class VrrpStateTracker {
       return known;
     }
     if (!lastStates.containsKey(notification.name()) && lastStates.size() >= MAX_INSTANCES) {
-      long times = instanceLimitLog.toSay(System.nanoTime());
+      long times = instanceLimitLog.toSay(runtime.nanoTime());
       if (times > 0) {
         log.warn(
             "Ignoring VRRP instance {}: the limit of {} instances is reached ({} occurrences since"
@@ -120,7 +123,7 @@ final class VrrpStateTracker {
       return false;
     }
     if (notification.state().isMaster()) {
-      masterNanos = System.nanoTime();
+      masterNanos = runtime.nanoTime();
     }
     priorities.put(notification.name(), notification.priority());
     VrrpState before = lastStates.put(notification.name(), notification.state());
@@ -133,7 +136,7 @@ final class VrrpStateTracker {
 
   private void logStateChange(VrrpNotification notification) {
     changes
-        .toSay(System.nanoTime())
+        .toSay(runtime.nanoTime())
         .ifPresent(
             suppressed ->
                 log.info(
@@ -155,7 +158,7 @@ final class VrrpStateTracker {
   }
 
   synchronized boolean becameVrrpMasterWithin(Duration time) {
-    return masterNanos != null && System.nanoTime() - masterNanos < time.toNanos();
+    return masterNanos != null && runtime.nanoTime() - masterNanos < time.toNanos();
   }
 
   /** Keeps a healthy, unrelated instance from hiding a fault of the instances that move the VIP. */

@@ -20,10 +20,10 @@ class AdaptiveTickerTest {
             nextDelay = delay;
             nextRun = task;
           },
+          clock::get,
           ACTIVE,
           IDLE,
-          ticks::incrementAndGet,
-          clock::get);
+          ticks::incrementAndGet);
 
   @Test
   void slowsDownWithoutEventsAndSpeedsUpOnTheNextOne() {

@@ -11,7 +11,7 @@ class DeadlineTimerTest {
   private final List<Runnable> scheduled = new ArrayList<>();
   private final AtomicLong runs = new AtomicLong();
   private final DeadlineTimer timer =
-      new DeadlineTimer((delay, task) -> scheduled.add(task), runs::incrementAndGet);
+      new DeadlineTimer((delay, task) -> scheduled.add(task), () -> 0, runs::incrementAndGet);
 
   @Test
   void laterDeadlinesScheduleNothingUntilTheTaskHasRun() {

@@ -9,9 +9,10 @@ import io.ssyncd.log.Entry.Operation.StopFeed;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.TestCluster;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.SessionTable;
 import java.nio.file.Path;
@@ -32,12 +33,19 @@ class OperatorCommandExecutorTest {
 
   private void assertRejected(Entry.Operation operation, String why) {
     try (TestCluster cluster = new TestCluster(directory, "a");
-        NodeLoop loop = new NodeLoop("ssyncd-test")) {
+        NodeLoop loop = MemberRuntime.system().newLoop("ssyncd-test")) {
       ReplicatedLog log = cluster.log.log("a");
       Proposer proposer =
-          new Proposer(log, table, TestCluster.gate(log, table), loop, TestCluster.tuning());
+          new Proposer(
+              MemberRuntime.system(),
+              log,
+              table,
+              TestCluster.gate(log, table),
+              loop,
+              TestCluster.tuning());
       OperatorCommandExecutor commands =
-          new OperatorCommandExecutor(proposer, table, TestCluster.AWAIT_TIMEOUT);
+          new OperatorCommandExecutor(
+              MemberRuntime.system(), proposer, table, TestCluster.AWAIT_TIMEOUT);
       assertThatExceptionOfType(ExecutionException.class)
           .isThrownBy(() -> commands.execute(operation).get(30, TimeUnit.SECONDS))
           .withCauseInstanceOf(IllegalArgumentException.class)

@@ -8,6 +8,8 @@ import io.ssyncd.log.LoopbackCluster;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.leader.LeaderLeaseRenewer;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -20,7 +22,9 @@ class LeaderTermTest {
 
   @Test
   void leaderMayWriteOnlyUntilItsLeaseExpiresOrItsTermEnds() {
-    LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime() + Duration.ofSeconds(60).toNanos());
+    LeaderTerm leaderTerm =
+        new LeaderTerm(
+            MemberRuntime.system(), 1, System.nanoTime() + Duration.ofSeconds(60).toNanos());
     assertThat(leaderTerm.holds()).isTrue();
     leaderTerm.renewLease(System.nanoTime() - 1);
     assertThat(leaderTerm.holds()).isFalse();
@@ -35,10 +39,11 @@ class LeaderTermTest {
   @Test
   void leaseIsRenewedWhileAQuorumResponds() {
     try (LoopbackCluster cluster = new LoopbackCluster(directory, "a");
-        NodeLoop loop = new NodeLoop("node")) {
+        NodeLoop loop = MemberRuntime.system().newLoop("node")) {
       LeaderLeaseRenewer keeper =
-          new LeaderLeaseRenewer(cluster.log("a"), loop, Duration.ofSeconds(60));
-      LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime());
+          new LeaderLeaseRenewer(
+              MemberRuntime.system(), cluster.log("a"), loop, Duration.ofSeconds(60));
+      LeaderTerm leaderTerm = new LeaderTerm(MemberRuntime.system(), 1, System.nanoTime());
       keeper.tick(WITHOUT_QUORUM, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
       keeper.tick(new LogStatus(Role.LEADER, "a", 2, 0, 0, true), leaderTerm);
@@ -51,18 +56,20 @@ class LeaderTermTest {
   @Test
   void pausedProcessConfirmsLeadershipBeforeRenewingTheLease() throws Exception {
     try (LoopbackCluster cluster = new LoopbackCluster(directory, "a", "b");
-        NodeLoop loop = new NodeLoop("node")) {
+        NodeLoop loop = MemberRuntime.system().newLoop("node")) {
       var log = cluster.log("a");
       log.start(new io.ssyncd.table.SessionTable(), new NoOpLogListener());
       cluster.elect("a");
       // With a lease duration of zero, every tick is late and makes the lease keeper suspect a
       // process pause.
-      LeaderLeaseRenewer keeper = new LeaderLeaseRenewer(log, loop, Duration.ZERO);
-      LeaderTerm leaderTerm = new LeaderTerm(1, System.nanoTime());
+      LeaderLeaseRenewer keeper =
+          new LeaderLeaseRenewer(MemberRuntime.system(), log, loop, Duration.ZERO);
+      LeaderTerm leaderTerm = new LeaderTerm(MemberRuntime.system(), 1, System.nanoTime());
       keeper.tick(LEADING, leaderTerm);
       keeper.tick(LEADING, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();
-      LeaderLeaseRenewer longLeaseKeeper = new LeaderLeaseRenewer(log, loop, Duration.ofMillis(50));
+      LeaderLeaseRenewer longLeaseKeeper =
+          new LeaderLeaseRenewer(MemberRuntime.system(), log, loop, Duration.ofMillis(50));
       await().pollDelay(Duration.ofMillis(80)).until(() -> true);
       longLeaseKeeper.tick(LEADING, leaderTerm);
       assertThat(leaderTerm.holds()).isFalse();

@@ -13,6 +13,8 @@ import io.ssyncd.log.LoopbackLog;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.SessionTable;
 import java.nio.file.Path;
@@ -31,7 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 class ProposerTest {
   @TempDir Path directory;
   private final SessionTable table = new SessionTable();
-  private final NodeLoop timer = new NodeLoop("ssyncd-test");
+  private final NodeLoop timer = MemberRuntime.system().newLoop("ssyncd-test");
   private LoopbackCluster cluster;
   private Proposer proposer;
 
@@ -43,6 +45,7 @@ class ProposerTest {
     cluster.elect("a");
     proposer =
         new Proposer(
+            MemberRuntime.system(),
             log,
             table,
             TestCluster.gate(log, table)::requireSupportedByAllMembers,

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -24,25 +25,26 @@ class ReplicaFreshnessTest {
     Files.write(directory.resolve("current"), new byte[0]);
     Files.setLastModifiedTime(directory.resolve("current"), yesterday);
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
-      ReplicaFreshness first = new ReplicaFreshness(data);
+      ReplicaFreshness first = new ReplicaFreshness(MemberRuntime.system(), data);
       first.markUpToDateIfCaughtUp(ALONE, 9);
       first.saveLastUpToDateTimeIfDue();
-      assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
+      assertThat(new ReplicaFreshness(MemberRuntime.system(), data).millisSinceLastUpToDate())
           .isGreaterThan(Duration.ofHours(23).toMillis());
-      assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isZero();
+      assertThat(new ReplicaFreshness(MemberRuntime.system(), data).lastUpToDateIndex()).isZero();
     }
   }
 
   @Test
   void replicaAgeAndLastUpToDateLogIndexSurviveRestart() throws Exception {
     try (DataDirectory data = DataDirectory.open(directory, "prod", "a", false)) {
-      ReplicaFreshness first = new ReplicaFreshness(data);
+      ReplicaFreshness first = new ReplicaFreshness(MemberRuntime.system(), data);
       assertThat(first.millisSinceLastUpToDate()).isGreaterThan(Duration.ofDays(365).toMillis());
       first.markUpToDateIfCaughtUp(CURRENT, 8);
       first.saveLastUpToDateTimeIfDue();
-      assertThat(new ReplicaFreshness(data).millisSinceLastUpToDate())
+      assertThat(new ReplicaFreshness(MemberRuntime.system(), data).millisSinceLastUpToDate())
           .isLessThan(Duration.ofHours(1).toMillis());
-      assertThat(new ReplicaFreshness(data).lastUpToDateIndex()).isEqualTo(8);
+      assertThat(new ReplicaFreshness(MemberRuntime.system(), data).lastUpToDateIndex())
+          .isEqualTo(8);
     }
   }
 }

@@ -2,6 +2,7 @@ package io.ssyncd.node.base;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,7 +13,7 @@ class ServingRecordTest {
   @TempDir Path directory;
 
   private ServingRecord open() {
-    return new ServingRecord(directory, Runnable::run);
+    return new ServingRecord(MemberRuntime.system(), directory, Runnable::run);
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.ssyncd.node.feed;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.util.Random;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -15,7 +16,7 @@ class CpuBudgetTest {
 
   @Test
   void delaysNextTaskUntilCpuUsageIsWithinBudget() {
-    CpuBudget budget = new CpuBudget(10);
+    CpuBudget budget = new CpuBudget(MemberRuntime.system(), 10);
     long now = System.nanoTime();
     assertThat(budget.mayStartNextTask(now)).isTrue();
     budget.recordUsage(100 * MS, now);
@@ -25,7 +26,7 @@ class CpuBudgetTest {
 
   @Test
   void exemptTaskIsReportedButCausesNoPause() {
-    CpuBudget budget = new CpuBudget(10);
+    CpuBudget budget = new CpuBudget(MemberRuntime.system(), 10);
     long now = System.nanoTime();
     budget.recordUsageWithoutPause(15 * SECOND, now);
     assertThat(budget.mayStartNextTask(now)).isTrue();
@@ -34,7 +35,7 @@ class CpuBudgetTest {
 
   @Test
   void cpuUsageOfConcurrentTasksIsSummed() {
-    CpuBudget budget = new CpuBudget(50);
+    CpuBudget budget = new CpuBudget(MemberRuntime.system(), 50);
     long now = System.nanoTime();
     budget.recordUsage(SECOND, now);
     budget.recordUsage(SECOND, now);
@@ -44,7 +45,7 @@ class CpuBudgetTest {
 
   @Test
   void budgetOf100PercentNeverBlocks() {
-    CpuBudget budget = new CpuBudget(100);
+    CpuBudget budget = new CpuBudget(MemberRuntime.system(), 100);
     long now = System.nanoTime();
     budget.recordUsage(SECOND, now);
     assertThat(budget.mayStartNextTask(now)).isTrue();
@@ -52,7 +53,7 @@ class CpuBudgetTest {
 
   @Test
   void reportsTheCpuShareOfTheLastMinute() {
-    CpuBudget budget = new CpuBudget(10);
+    CpuBudget budget = new CpuBudget(MemberRuntime.system(), 10);
     long now = System.nanoTime();
     budget.recordUsage(3 * SECOND, now);
     assertThat(budget.averageCoresUsedInLastMinute(now)).isEqualTo(0.05);
@@ -67,7 +68,7 @@ class CpuBudgetTest {
   @ValueSource(ints = {1, 10, 75})
   void cpuUsageStaysAtConfiguredPercentageForTasksOfRandomCost(int percent) {
     Random random = new Random(percent);
-    CpuBudget budget = new CpuBudget(percent);
+    CpuBudget budget = new CpuBudget(MemberRuntime.system(), percent);
     long begin = System.nanoTime();
     long now = begin;
     long spent = 0;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.ScriptedEndpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -14,7 +15,7 @@ import org.junit.jupiter.api.Test;
 class ExceptionCatchingEndpointTest {
   private final Endpoint endpoint = new ScriptedEndpoint(Feed.RECENT);
   private final ExceptionCatchingEndpoint open =
-      new ExceptionCatchingEndpoint(Feed.RECENT, endpoint);
+      new ExceptionCatchingEndpoint(MemberRuntime.system(), Feed.RECENT, endpoint);
   private final List<Endpoint> invoked = new ArrayList<>();
 
   @Test
@@ -29,7 +30,8 @@ class ExceptionCatchingEndpointTest {
 
   @Test
   void queryReturnsFallbackValueIfEndpointIsNotOpen() {
-    ExceptionCatchingEndpoint missing = new ExceptionCatchingEndpoint(Feed.RECENT, null);
+    ExceptionCatchingEndpoint missing =
+        new ExceptionCatchingEndpoint(MemberRuntime.system(), Feed.RECENT, null);
     missing.runIfOpen(invoked::add);
 
     assertThat(invoked).isEmpty();

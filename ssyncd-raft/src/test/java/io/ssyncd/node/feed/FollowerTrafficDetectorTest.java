@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.CancellableTask;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.runtime.CancellableTask;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.List;
@@ -20,13 +20,15 @@ class FollowerTrafficDetectorTest {
   private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
   private final LocalFeed feed =
       new LocalFeed(
+          MemberRuntime.system(),
           F1,
           pound,
           null,
-          new NodeLoop("timer"),
+          MemberRuntime.system().newLoop("timer"),
           TestCluster.AWAIT_TIMEOUT,
-          new IngestQueueCounters());
-  private final FollowerTrafficDetector traffic = new FollowerTrafficDetector(Duration.ZERO);
+          new IngestQueueCounters(MemberRuntime.system()));
+  private final FollowerTrafficDetector traffic =
+      new FollowerTrafficDetector(MemberRuntime.system(), Duration.ZERO);
 
   private void simulateWindow(boolean busy) {
     if (busy) {

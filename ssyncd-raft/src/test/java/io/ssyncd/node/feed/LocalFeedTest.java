@@ -18,9 +18,9 @@ import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.CancellableTask;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.runtime.CancellableTask;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
@@ -51,12 +51,13 @@ class LocalFeedTest {
   private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
   private final LocalFeed feed =
       new LocalFeed(
+          MemberRuntime.system(),
           F1,
           pound,
           null,
-          new NodeLoop("timer"),
+          MemberRuntime.system().newLoop("timer"),
           TestCluster.AWAIT_TIMEOUT,
-          new IngestQueueCounters());
+          new IngestQueueCounters(MemberRuntime.system()));
   private final SessionTable table = new SessionTable();
   private long now = System.nanoTime();
   private long sequence;
@@ -176,12 +177,13 @@ class LocalFeedTest {
   void everyKindOfWriteToPoundFailsOnTimeout(FeedWriter.WriteTrigger purpose) {
     LocalFeed shortTimeoutFeed =
         new LocalFeed(
+            MemberRuntime.system(),
             F1,
             pound,
             null,
-            new NodeLoop("timer"),
+            MemberRuntime.system().newLoop("timer"),
             Duration.ofMillis(20),
-            new IngestQueueCounters());
+            new IngestQueueCounters(MemberRuntime.system()));
     pound.gate = new CountDownLatch(1);
     assertThat(write(shortTimeoutFeed, WriteOrder.Fence.NONE, purpose).result())
         .failsWithin(AWAIT_TIMEOUT)
@@ -254,6 +256,12 @@ class LocalFeedTest {
     ScriptedEndpoint endpoint = new ScriptedEndpoint(feed);
     endpoint.emptiedFailure = new IllegalStateException("a bug");
     return new LocalFeed(
-        feed, endpoint, null, new NodeLoop("timer"), AWAIT_TIMEOUT, new IngestQueueCounters());
+        MemberRuntime.system(),
+        feed,
+        endpoint,
+        null,
+        MemberRuntime.system().newLoop("timer"),
+        AWAIT_TIMEOUT,
+        new IngestQueueCounters(MemberRuntime.system()));
   }
 }

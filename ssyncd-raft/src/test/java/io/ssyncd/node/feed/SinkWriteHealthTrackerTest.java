@@ -6,6 +6,7 @@ import ch.qos.logback.classic.Level;
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -20,7 +21,7 @@ class SinkWriteHealthTrackerTest {
   private static final Object WRITE = new Object();
 
   private static SinkWriteHealthTracker written(Feed feed) {
-    SinkWriteHealthTracker health = new SinkWriteHealthTracker(feed);
+    SinkWriteHealthTracker health = new SinkWriteHealthTracker(MemberRuntime.system(), feed);
     health.onWriteCompleted(WRITE, List.of(), true);
     return health;
   }
@@ -43,7 +44,9 @@ class SinkWriteHealthTrackerTest {
   void failureIsReportedAtOnceIfNoReloadCanExplainIt() {
     for (SinkWriteHealthTracker health :
         List.of(
-            written(Feed.farm("f1")), written(Feed.RECENT), new SinkWriteHealthTracker(HAPROXY))) {
+            written(Feed.farm("f1")),
+            written(Feed.RECENT),
+            new SinkWriteHealthTracker(MemberRuntime.system(), HAPROXY))) {
       health.onRoutineWriteFailed(WRITE, "closed", 0);
       assertThat(health.state()).isEqualTo(SinkState.FAILED);
     }

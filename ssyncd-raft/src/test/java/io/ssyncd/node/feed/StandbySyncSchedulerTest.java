@@ -14,7 +14,8 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeConfig.Materialise;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.ScriptedEndpoint;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.VipWatches;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -47,13 +48,14 @@ class StandbySyncSchedulerTest {
   /** At a limit of 1 percent, a write that uses this much CPU time causes a pause of 50 s. */
   private static final Duration EXPENSIVE_WRITE = Duration.ofMillis(500);
 
-  private final NodeLoop loop = new NodeLoop("node");
+  private final NodeLoop loop = MemberRuntime.system().newLoop("node");
   private final SessionTable table = new SessionTable();
   private final ScriptedEndpoint.Host host = new ScriptedEndpoint.Host();
   private final ScriptedEndpoint haproxy = host.prepare(HAPROXY);
   private final ScriptedEndpoint custom = host.prepare(CUSTOM);
   private final LocalFeedRegistry feeds =
       new LocalFeedRegistry(
+          MemberRuntime.system(),
           List.of(HAPROXY, CUSTOM),
           () -> table,
           loop,
@@ -88,6 +90,7 @@ class StandbySyncSchedulerTest {
     NodeConfig config = new NodeConfig(Path.of("unused"), log, List.of(HAPROXY, CUSTOM));
     scheduler =
         new StandbySyncScheduler(
+            MemberRuntime.system(),
             config.withMaterialise(settings),
             table,
             feeds,

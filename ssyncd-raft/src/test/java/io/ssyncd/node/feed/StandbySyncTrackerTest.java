@@ -8,8 +8,8 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WriteOrder;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
@@ -27,14 +27,16 @@ class StandbySyncTrackerTest {
 
   private final LocalFeed local =
       new LocalFeed(
+          MemberRuntime.system(),
           F1,
           new ScriptedEndpoint(F1),
           null,
-          new NodeLoop("timer"),
+          MemberRuntime.system().newLoop("timer"),
           TestCluster.AWAIT_TIMEOUT,
-          new IngestQueueCounters());
+          new IngestQueueCounters(MemberRuntime.system()));
   private final StandbySyncTracker feed =
-      new StandbySyncTracker(local, new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(1)));
+      new StandbySyncTracker(
+          MemberRuntime.system(), local, new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(1)));
 
   private void write() throws Exception {
     List<ScopeReport> reports =

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
@@ -19,7 +20,7 @@ import org.junit.jupiter.api.Test;
 @Tag("node")
 class FeedIntakeTest {
   private final SessionTable table = new SessionTable();
-  private final IngestQueueCounters counters = new IngestQueueCounters();
+  private final IngestQueueCounters counters = new IngestQueueCounters(MemberRuntime.system());
   private final RecordLimiter limits =
       new RecordLimiter(
           new NodeConfig.Limits(1_000_000, 1_000_000), NodeTuning.MAX_RECORD_BYTES, table);

@@ -6,7 +6,8 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.base.NodeLoop;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -30,7 +31,7 @@ class ProposalQueueTest {
   private static final OpaqueKey KEY =
       new OpaqueKey(new Scope(Kind.HAPROXY, "shop"), Bytes.utf8("client"));
 
-  private final NodeLoop thread = new NodeLoop("ingest");
+  private final NodeLoop thread = MemberRuntime.system().newLoop("ingest");
   private final SessionTable table = new SessionTable();
   private final ProposalQueue queue = new ProposalQueue(thread, table);
   private final ProposalQueue.Term term = new ProposalQueue.Term(kind -> true, () -> {});

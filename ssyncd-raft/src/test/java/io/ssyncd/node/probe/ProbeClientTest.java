@@ -7,8 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.node.NodeConfig.Probe;
-import io.ssyncd.node.base.NodeLoop;
 import io.ssyncd.node.probe.ProbeRound.Listener;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -30,8 +31,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ProbeClientTest {
   private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
-  private final NodeLoop timers = new NodeLoop("probe-timers");
-  private final ProbeClient client = new ProbeClient(timers);
+  private final NodeLoop timers = MemberRuntime.system().newLoop("probe-timers");
+  private final ProbeClient client = new ProbeClient(MemberRuntime.system(), timers);
   private ScriptedServer server;
   private Duration timeout = Duration.ofSeconds(30);
 

@@ -16,6 +16,7 @@ import io.ssyncd.node.NodeStatus.ProbeStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -335,7 +336,12 @@ class ProbeClusterTest {
     Probe shop = probes("/").list().get(0);
     try (ScriptedServer stranger = new ScriptedServer("127.0.9.50", onVip.port());
         ProbeRunner c =
-            new ProbeRunner("c", probes("/"), cluster.logs.get("c"), address -> false)) {
+            new ProbeRunner(
+                MemberRuntime.system(),
+                "c",
+                probes("/"),
+                cluster.logs.get("c"),
+                address -> false)) {
       assertThat(c.run("b", shop, "127.0.9.50", Probe.TIMEOUT).get())
           .isEqualTo(ProbeResult.notRun("shop", "127.0.9.50 is not a member"));
       assertThat(stranger.requests).isEmpty();

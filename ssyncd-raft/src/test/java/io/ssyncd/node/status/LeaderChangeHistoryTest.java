@@ -6,12 +6,14 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.LeaderChange;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class LeaderChangeHistoryTest {
-  private final LeaderChangeHistory changes = new LeaderChangeHistory(Duration.ofDays(1));
+  private final LeaderChangeHistory changes =
+      new LeaderChangeHistory(MemberRuntime.system(), Duration.ofDays(1));
 
   private void observe(@Nullable String leader, long term, @Nullable NodeState state) {
     changes.updateFromRaftStatus(

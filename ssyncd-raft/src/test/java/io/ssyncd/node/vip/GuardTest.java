@@ -13,6 +13,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.peer.ClientPorts;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.net.InetSocketAddress;
@@ -239,7 +240,7 @@ class GuardTest {
         new Guard(
             RecordedKeepalived.settings(track.toString(), vip),
             dataDirectory,
-            new HeartbeatFile(heartbeat));
+            new HeartbeatFile(MemberRuntime.system(), heartbeat));
     guard.poll();
     return guard;
   }

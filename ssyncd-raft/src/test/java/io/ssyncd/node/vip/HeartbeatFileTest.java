@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -21,7 +22,7 @@ class HeartbeatFileTest {
   @Test
   void keepalivedCheckScriptFailsOnlyForStaleHeartbeat() throws Exception {
     Path file = directory.resolve("ready.alive");
-    HeartbeatFile heartbeat = new HeartbeatFile(file);
+    HeartbeatFile heartbeat = new HeartbeatFile(MemberRuntime.system(), file);
     heartbeat.writeHeartbeat();
     long beat = Long.parseLong(Files.readString(file).strip());
 
@@ -43,7 +44,7 @@ class HeartbeatFileTest {
   @Test
   void deletesHeartbeatFileIfItCannotBeRewritten() throws Exception {
     Path file = directory.resolve("ready.alive");
-    HeartbeatFile heartbeat = new HeartbeatFile(file);
+    HeartbeatFile heartbeat = new HeartbeatFile(MemberRuntime.system(), file);
     heartbeat.writeHeartbeat();
     Files.createDirectory(directory.resolve(".ready.alive.next"));
     heartbeat.writeHeartbeat();

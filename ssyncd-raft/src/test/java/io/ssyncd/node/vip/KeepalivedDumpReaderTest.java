@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.KeepalivedDump.Link;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -26,7 +27,8 @@ class KeepalivedDumpReaderTest {
   private List<KeepalivedDump.Instance> known = List.of();
 
   private KeepalivedDump read() throws IOException, InterruptedException {
-    return KeepalivedDumpReader.awaitDump(Set.of(directory), before, links, known, Duration.ZERO);
+    return KeepalivedDumpReader.awaitDump(
+        MemberRuntime.system(), Set.of(directory), before, links, known, Duration.ZERO);
   }
 
   private Path write(String name, String text) throws IOException {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.UntrustedWriteAccessTest;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -30,7 +31,7 @@ public class NotifyFifoTest {
   @BeforeEach
   void createReader() {
     file = directory.resolve("keepalived.fifo");
-    fifo = new NotifyFifo(file, "a", received::add);
+    fifo = new NotifyFifo(MemberRuntime.system(), file, "a", received::add);
   }
 
   @AfterEach

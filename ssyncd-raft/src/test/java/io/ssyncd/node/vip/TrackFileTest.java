@@ -10,6 +10,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.UntrustedWriteAccessTest;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,7 +29,7 @@ class TrackFileTest {
   void closeWritesConfiguredShutdownValueToTrackFile() throws Exception {
     Path file = directory.resolve("ready");
     AtomicInteger atEnd = new AtomicInteger();
-    TrackFile track = new TrackFile(file, atEnd::get);
+    TrackFile track = new TrackFile(MemberRuntime.system(), file, atEnd::get);
     track.write(100);
     assertThat(directory.resolve("ready.stopped")).hasContent("0");
     atEnd.set(-254);
@@ -92,7 +93,7 @@ class TrackFileTest {
   @Tag("keepalived")
   void aReaderNeverSeesAnEmptyFile() throws Exception {
     Path file = directory.resolve("ready");
-    TrackFile track = new TrackFile(file, () -> 0);
+    TrackFile track = new TrackFile(MemberRuntime.system(), file, () -> 0);
     track.write(100);
     AtomicBoolean done = new AtomicBoolean();
     List<String> seen = new CopyOnWriteArrayList<>();
@@ -126,7 +127,7 @@ class TrackFileTest {
   @Test
   void deletesTrackFileIfPriorityCannotBeLowered() throws Exception {
     Path file = directory.resolve("ready");
-    TrackFile track = new TrackFile(file, () -> 0);
+    TrackFile track = new TrackFile(MemberRuntime.system(), file, () -> 0);
     track.write(100);
     Path blocking = Files.createDirectory(directory.resolve(".ready.next"));
     track.write(100);
@@ -152,7 +153,7 @@ class TrackFileTest {
             .waitFor();
     assumeTrue(mounted == 0, "needs root to mount a file system");
     try {
-      TrackFile track = new TrackFile(directory.resolve("ready"), () -> 0);
+      TrackFile track = new TrackFile(MemberRuntime.system(), directory.resolve("ready"), () -> 0);
       track.write(100);
       Path filler = directory.resolve("filler");
       assertThatIOException().isThrownBy(() -> Files.write(filler, new byte[1 << 17]));
@@ -181,7 +182,7 @@ class TrackFileTest {
       UntrustedWriteAccessTest.chownToNobody(
           Files.createSymbolicLink(directory.resolve(name), victim), "uid");
     }
-    new TrackFile(file, () -> -254).write(100);
+    new TrackFile(MemberRuntime.system(), file, () -> -254).write(100);
     assertThat(victim).hasContent("untouched");
     assertThat(file).hasContent("100").isRegularFile();
     assertThat(directory.resolve("ready.stopped")).hasContent("-254");
@@ -191,7 +192,7 @@ class TrackFileTest {
   void writesShutdownValueThroughSymlinkOwnedBySameUser() throws Exception {
     Path kept = directory.resolve("kept");
     Path link = Files.createSymbolicLink(directory.resolve("ready.stopped"), kept);
-    new TrackFile(directory.resolve("ready"), () -> -254).write(100);
+    new TrackFile(MemberRuntime.system(), directory.resolve("ready"), () -> -254).write(100);
     assertThat(link).isSymbolicLink();
     assertThat(kept).hasContent("-254");
   }
@@ -212,7 +213,7 @@ class TrackFileTest {
   void warnsIfTheFileCannotBeWritten() throws Exception {
     Path blocked = directory.resolve("blocked");
     Files.writeString(blocked, "a file");
-    TrackFile track = new TrackFile(blocked.resolve("ready"), () -> 0);
+    TrackFile track = new TrackFile(MemberRuntime.system(), blocked.resolve("ready"), () -> 0);
     track.write(100);
     assertThat(track.warning()).isNotNull();
     assertThat(track.warning().text()).contains("blocked");

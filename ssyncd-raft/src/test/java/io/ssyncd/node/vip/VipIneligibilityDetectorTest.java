@@ -2,13 +2,14 @@ package io.ssyncd.node.vip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class VipIneligibilityDetectorTest {
   private static final Duration STATE_DELAY = VipIneligibilityDetector.VRRP_STATE_DELAY;
-  private final VrrpStateTracker states = new VrrpStateTracker(List.of());
+  private final VrrpStateTracker states = new VrrpStateTracker(MemberRuntime.system(), List.of());
   private final VipIneligibilityDetector refusal = new VipIneligibilityDetector(states, true);
   private String obstacle;
   private int configuredPriority;

@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -9,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /** Replays the notifications that keepalived 2.2.7 sends in each situation. */
 class VrrpStateTrackerTest {
-  private final VrrpStateTracker states = new VrrpStateTracker(List.of());
+  private final VrrpStateTracker states = new VrrpStateTracker(MemberRuntime.system(), List.of());
 
   private boolean reportState(String name, VrrpState state) {
     return states.applyNotification(new VrrpNotification(false, name, state, 100));
@@ -89,7 +90,7 @@ class VrrpStateTrackerTest {
 
   @Test
   void ignoresUnwatchedInstancesAndGroups() {
-    VrrpStateTracker one = new VrrpStateTracker(List.of("VI_1"));
+    VrrpStateTracker one = new VrrpStateTracker(MemberRuntime.system(), List.of("VI_1"));
     one.applyNotification(new VrrpNotification(false, "VI_1", VrrpState.MASTER, 100));
     one.applyNotification(new VrrpNotification(false, "VI_2", VrrpState.STOP, 100));
     one.applyNotification(new VrrpNotification(false, "VI_2", VrrpState.BACKUP, 100));

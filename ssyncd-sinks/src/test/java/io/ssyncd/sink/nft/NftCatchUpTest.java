@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -18,7 +19,7 @@ class NftCatchUpTest extends NftSinkFixture {
     replicateElement("10.0.0.2", 0x200, 60_000);
     sink.write(
         WriteOrder.ofOperatorRequest(
-            ClockAdjustedTableView.ofLastKnown(cluster::table, () -> 0),
+            ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, () -> 0),
             Set.of(),
             WriteOrder.Fence.NONE));
     putInKernel("10.0.0.2", 0x200, TIMEOUT_MS);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.pound.PoundctlTool;
@@ -50,7 +51,8 @@ class ProvisionalPoundSessionsTest extends PoundFixture {
                 .sink()
                 .write(
                     WriteOrder.ofOperatorRequest(
-                        ClockAdjustedTableView.ofLastKnown(() -> table, () -> 0),
+                        ClockAdjustedTableView.ofLastKnown(
+                            MemberRuntime.system(), () -> table, () -> 0),
                         Set.of(),
                         WriteOrder.Fence.NONE)))
         .allMatch(report -> report.complete());

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.recent.TableFiles;
 import java.io.IOException;
@@ -81,7 +82,7 @@ class RecentCatchUpTest extends RecentSinkFixture {
     replicateEntry("T", v4(1), 1000);
     sink.write(
         WriteOrder.ofOperatorRequest(
-            ClockAdjustedTableView.ofLastKnown(cluster::table, () -> 0),
+            ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, () -> 0),
             Set.of(),
             WriteOrder.Fence.NONE));
     kernel.rows("T").clear();

@@ -70,6 +70,7 @@ final class DependencyRules {
   private static final List<String> NODE_LAYERS =
       List.of(
           "io.ssyncd.node",
+          "io.ssyncd.node.runtime",
           "io.ssyncd.node.diff",
           "io.ssyncd.node.history",
           "io.ssyncd.node.warning",
@@ -96,7 +97,7 @@ final class DependencyRules {
    * The number of leading packages in {@link #NODE_LAYERS} that code outside the node packages may
    * use.
    */
-  private static final int PUBLIC_LAYER_COUNT = 7;
+  private static final int PUBLIC_LAYER_COUNT = 8;
 
   /** The packages of shared directories, lowest layer first. */
   private static final List<String> DIRECTORY_LAYERS =

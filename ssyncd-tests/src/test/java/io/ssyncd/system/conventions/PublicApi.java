@@ -46,6 +46,9 @@ public final class PublicApi {
           "io.ssyncd.daemon.settings.Settings$Control",
           "io.ssyncd.daemon.settings.Settings$Legacy");
 
+  /** A constructor that takes this internal type exists only for the member's own wiring. */
+  private static final String RUNTIME = "io.ssyncd.node.runtime.MemberRuntime";
+
   /** Everything in {@code Main} but its {@code main} method exists for picocli. */
   private static final String MAIN_INTERNALS =
       "io\\.ssyncd\\.daemon\\.Main: (?!class$|.* main\\().*";
@@ -67,7 +70,7 @@ public final class PublicApi {
       throws IOException, URISyntaxException, ClassNotFoundException {
     SortedSet<String> signatures = new TreeSet<>();
     for (String name : libraryClasses()) {
-      signatures.addAll(signaturesOf(name));
+      signaturesOf(name).stream().filter(line -> !line.contains(RUNTIME)).forEach(signatures::add);
     }
     for (String name : PLUG_IN_TYPES) {
       signaturesOf(name).stream()

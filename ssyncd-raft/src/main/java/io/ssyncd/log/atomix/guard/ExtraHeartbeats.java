@@ -68,7 +68,7 @@ public final class ExtraHeartbeats {
     this.flushes = flushes;
     this.send = send;
     this.nanoTime = nanoTime;
-    this.timer = new DeadlineTimer(scheduler, this::sendOverdueHeartbeats);
+    this.timer = new DeadlineTimer(scheduler, System::nanoTime, this::sendOverdueHeartbeats);
     this.heartbeat = context.getHeartbeatInterval();
     this.checkInterval =
         Collections.min(List.of(heartbeat, context.getElectionTimeout().dividedBy(5)));

@@ -1,12 +1,8 @@
-package io.ssyncd.node.base;
+package io.ssyncd.node.runtime;
 
-import io.ssyncd.log.concurrent.Threads;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
@@ -17,8 +13,13 @@ import org.jspecify.annotations.Nullable;
 public final class TaskQueue {
   static final int MAX_WAITING = 16;
 
+  private final MemberRuntime runtime;
   private final String owner;
-  private final ThreadPoolExecutor thread;
+  private final ExecutorService thread;
+
+  /** The tasks that have not started. */
+  private final Queue<CancellableTask<?>> waiting = new ConcurrentLinkedQueue<>();
+
   private final AtomicInteger unfinishedCount = new AtomicInteger();
   private volatile @Nullable CancellableTask<?> running;
   private volatile boolean closed;
@@ -28,17 +29,11 @@ public final class TaskQueue {
    *     rejected task
    * @param name the thread name
    */
-  public TaskQueue(String owner, String name) {
+  public TaskQueue(MemberRuntime runtime, String owner, String name) {
+    this.runtime = runtime;
     this.owner = owner;
-    this.thread =
-        new ThreadPoolExecutor(
-            1,
-            1,
-            5,
-            TimeUnit.SECONDS,
-            new ArrayBlockingQueue<>(MAX_WAITING),
-            Threads.daemonFactory(name));
-    thread.allowCoreThreadTimeOut(true);
+    // The limit is checked here. The extra places are for a starting task and the final action.
+    this.thread = runtime.newPool(name, 1, MAX_WAITING + 2);
   }
 
   /** Queues a task. The task fails immediately if the queue is full or closed. */
@@ -47,11 +42,11 @@ public final class TaskQueue {
       task.failWithRejectedExecutionException(owner + " is shutting down");
       return task;
     }
-    try {
+    if (unfinishedCount.get() <= MAX_WAITING) {
       unfinishedCount.incrementAndGet();
-      thread.execute(() -> run(task));
-    } catch (RejectedExecutionException e) {
-      unfinishedCount.decrementAndGet();
+      waiting.add(task);
+      thread.execute(this::runNext);
+    } else {
       task.failWithRejectedExecutionException(
           owner + ": " + MAX_WAITING + " writes are already queued; retry later");
     }
@@ -63,12 +58,16 @@ public final class TaskQueue {
     return unfinishedCount.get() > 0;
   }
 
-  private void run(CancellableTask<?> task) {
+  private void runNext() {
+    CancellableTask<?> task = waiting.poll();
+    if (task == null) {
+      return;
+    }
     running = task;
     if (closed) {
       task.cancel();
     }
-    task.run();
+    task.run(runtime::threadCpuNanos);
     running = null;
     unfinishedCount.decrementAndGet();
   }
@@ -86,11 +85,12 @@ public final class TaskQueue {
     if (now != null) {
       now.cancel();
     }
-    List<Runnable> waiting = new ArrayList<>();
-    thread.getQueue().drainTo(waiting);
+
     // Run the queued tasks on the calling thread. The queue is closed, so each task is cancelled
     // instead of doing its work, and its future completes.
-    waiting.forEach(Runnable::run);
+    while (!waiting.isEmpty()) {
+      runNext();
+    }
     thread.execute(finalAction);
     thread.shutdown();
   }

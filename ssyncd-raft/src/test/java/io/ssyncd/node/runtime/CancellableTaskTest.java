@@ -1,4 +1,4 @@
-package io.ssyncd.node.base;
+package io.ssyncd.node.runtime;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -11,7 +11,7 @@ class CancellableTaskTest {
   private final CancellableTask<String> task = CancellableTask.of(() -> "done");
 
   private void assertFailsWith(Class<? extends Exception> reason) {
-    task.run();
+    task.run(() -> 0);
     assertThat(task.result())
         .failsWithin(Duration.ZERO)
         .withThrowableOfType(ExecutionException.class)

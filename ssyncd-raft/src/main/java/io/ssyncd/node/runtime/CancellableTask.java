@@ -1,18 +1,16 @@
-package io.ssyncd.node.base;
+package io.ssyncd.node.runtime;
 
 import io.ssyncd.log.concurrent.FailureCause;
-import java.lang.management.ManagementFactory;
-import java.lang.management.ThreadMXBean;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BiConsumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** A unit of work that a {@link TaskQueue} runs once and that any thread can cancel. */
-public final class CancellableTask<T> implements Runnable {
-  private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
+public final class CancellableTask<T> {
 
   private final Callable<T> work;
   private final boolean uninterruptible;
@@ -84,18 +82,20 @@ public final class CancellableTask<T> implements Runnable {
     completion.completeExceptionally(new RejectedExecutionException(why));
   }
 
-  @Override
-  public void run() {
+  /**
+   * @param threadCpuNanos supplies the CPU time of the calling thread
+   */
+  void run(LongSupplier threadCpuNanos) {
     try {
       if (!tryAttachToCurrentThread()) {
         throw new InterruptedException("the task was cancelled before it started");
       }
-      long before = threadCpuNanos();
+      long before = threadCpuNanos.getAsLong();
       T value;
       try {
         value = work.call();
       } finally {
-        cpuNanos = threadCpuNanos() - before;
+        cpuNanos = threadCpuNanos.getAsLong() - before;
         detachFromCurrentThread();
       }
       completion.complete(value);
@@ -124,13 +124,5 @@ public final class CancellableTask<T> implements Runnable {
     return timeoutReason != null && e instanceof InterruptedException
         ? new TimeoutException(timeoutReason + ": " + FailureCause.messageOf(e))
         : e;
-  }
-
-  /**
-   * Returns the current thread's CPU time, or the elapsed time if the JVM cannot measure CPU time.
-   */
-  private static long threadCpuNanos() {
-    long nanos = THREADS.isCurrentThreadCpuTimeSupported() ? THREADS.getCurrentThreadCpuTime() : -1;
-    return nanos < 0 ? System.nanoTime() : nanos;
   }
 }
