@@ -1,6 +1,8 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.runtime.MemberRuntime;
+import java.time.Duration;
 
 /**
  * Limits background work to a percentage of one CPU core by enforcing a proportional pause after
@@ -11,6 +13,7 @@ final class CpuBudget {
   private static final int WINDOW_SECONDS = 60;
 
   private final int percent;
+  private final Pacer pacer;
   private final long[] spent = new long[WINDOW_SECONDS];
   private final long beganNanos;
   private long second;
@@ -21,6 +24,7 @@ final class CpuBudget {
     this.beganNanos = runtime.nanoTime();
     this.nextAllowedNanos = beganNanos;
     this.percent = percent;
+    this.pacer = new Pacer((100.0 - percent) / percent, Duration.ZERO);
   }
 
   /** Returns whether the pause after the previous task is over, so that the next task may start. */
@@ -31,7 +35,7 @@ final class CpuBudget {
   /** Records the CPU time of a finished task and extends the pause accordingly. */
   synchronized void recordUsage(long cpuNanos, long nowNanos) {
     long begin = nextAllowedNanos - nowNanos > 0 ? nextAllowedNanos : nowNanos;
-    nextAllowedNanos = begin + cpuNanos * (100 - percent) / percent;
+    nextAllowedNanos = begin + pacer.pauseNanos(cpuNanos);
     recordUsageWithoutPause(cpuNanos, nowNanos);
   }
 

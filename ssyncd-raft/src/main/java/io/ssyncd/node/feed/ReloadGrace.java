@@ -1,8 +1,8 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.session.Feed;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Delays the report of a problem that every reload of HAProxy can cause. A reload breaks the
@@ -13,7 +13,7 @@ final class ReloadGrace {
   static final Duration PERIOD = Duration.ofSeconds(2);
 
   private final boolean reloads;
-  private @Nullable Long problemSinceNanos;
+  private final GracePeriod grace = new GracePeriod(PERIOD);
 
   ReloadGrace(Feed feed) {
     reloads = feed.kind().isInheritedAtReload();
@@ -21,13 +21,10 @@ final class ReloadGrace {
 
   /** Records that the problem exists, and returns whether it is too recent to be reported. */
   boolean excusesProblem(long nowNanos) {
-    if (problemSinceNanos == null) {
-      problemSinceNanos = nowNanos;
-    }
-    return reloads && nowNanos - problemSinceNanos < PERIOD.toNanos();
+    return reloads && !grace.update(/* holds= */ true, nowNanos);
   }
 
   void onProblemEnded() {
-    problemSinceNanos = null;
+    grace.reset();
   }
 }
