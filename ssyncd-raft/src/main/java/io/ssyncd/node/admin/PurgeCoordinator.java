@@ -121,6 +121,7 @@ public final class PurgeCoordinator {
       // repeated purge would find no matching records.
       for (Scope scope : found.keySet()) {
         commitTime(
+            runtime,
             proposer,
             new ClearOrPurgeWatermark(
                 ClearOrPurgeTarget.of(scope.kind(), scope),
@@ -168,9 +169,10 @@ public final class PurgeCoordinator {
   }
 
   /** Advances the clear or purge time of a farm, table or map, without deleting a record. */
-  static void commitTime(Proposer proposer, ClearOrPurgeWatermark time)
+  static void commitTime(MemberRuntime runtime, Proposer proposer, ClearOrPurgeWatermark time)
       throws LogUnavailableException, InterruptedException {
-    Entry command = new Entry.Command(time.encodeAsNewRequestId(), ClearOrPurgeWatermark.NO_OP);
+    Entry command =
+        new Entry.Command(time.encodeAsNewRequestId(runtime.random()), ClearOrPurgeWatermark.NO_OP);
     var unused = proposer.commit(EntryCodec.encode(command), COMMIT_TIMEOUT);
   }
 

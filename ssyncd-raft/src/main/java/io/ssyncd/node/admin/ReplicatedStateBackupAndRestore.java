@@ -302,7 +302,8 @@ public final class ReplicatedStateBackupAndRestore {
       for (ClearOrPurgeWatermark time : times) {
         // A time in the future would displace the current one, and then be ignored.
         long atMs = Math.min(time.atMs(), runtime.hostClock().clusterTimeMillis());
-        PurgeCoordinator.commitTime(proposer, new ClearOrPurgeWatermark(time.target(), atMs));
+        PurgeCoordinator.commitTime(
+            runtime, proposer, new ClearOrPurgeWatermark(time.target(), atMs));
       }
     }
 

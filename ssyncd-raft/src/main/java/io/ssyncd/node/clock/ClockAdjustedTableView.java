@@ -36,20 +36,15 @@ public final class ClockAdjustedTableView implements TableView {
    *     clock
    */
   public ClockAdjustedTableView(MemberRuntime runtime, TableView table, LongSupplier aheadMs) {
-    this(runtime, table, aheadMs, runtime.hostClock());
+    this(table, aheadMs, runtime.hostClock());
   }
 
-  ClockAdjustedTableView(
-      MemberRuntime runtime, TableView table, LongSupplier aheadMs, HostClock clock) {
-    this(runtime, () -> table, aheadMs, clock, /* lastKnown= */ false);
+  ClockAdjustedTableView(TableView table, LongSupplier aheadMs, HostClock clock) {
+    this(() -> table, aheadMs, clock, /* lastKnown= */ false);
   }
 
   private ClockAdjustedTableView(
-      MemberRuntime runtime,
-      Supplier<TableView> table,
-      LongSupplier aheadMs,
-      HostClock clock,
-      boolean lastKnown) {
+      Supplier<TableView> table, LongSupplier aheadMs, HostClock clock, boolean lastKnown) {
     this.clock = clock;
     this.table = table;
     this.aheadMs = aheadMs;
@@ -59,8 +54,7 @@ public final class ClockAdjustedTableView implements TableView {
   /** Creates a last-known view of whichever state the supplier returns at each access. */
   public static TableView ofLastKnown(
       MemberRuntime runtime, Supplier<TableView> table, LongSupplier aheadMs) {
-    return new ClockAdjustedTableView(
-        runtime, table, aheadMs, runtime.hostClock(), /* lastKnown= */ true);
+    return new ClockAdjustedTableView(table, aheadMs, runtime.hostClock(), /* lastKnown= */ true);
   }
 
   @Override

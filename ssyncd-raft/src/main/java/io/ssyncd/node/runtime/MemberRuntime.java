@@ -1,6 +1,7 @@
 package io.ssyncd.node.runtime;
 
 import io.ssyncd.node.HostClock;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.UUID;
@@ -31,6 +32,9 @@ public interface MemberRuntime {
   Instant now();
 
   long currentTimeMillis();
+
+  /** Returns the time since the host's boot, which other programs can read too. */
+  Duration uptime() throws IOException;
 
   /** Returns the clock that detects steps of the wall clock and estimates the cluster time. */
   HostClock hostClock();

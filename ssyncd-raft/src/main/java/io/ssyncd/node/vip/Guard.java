@@ -42,7 +42,7 @@ final class Guard {
   private final NodeConfig.Promotion promotion;
   private final Path dataDirectory;
   private final Path stateFile;
-  private final Path heartbeatFile;
+  private final HeartbeatFile heartbeat;
   private volatile boolean running;
   private volatile List<String> state = List.of();
 
@@ -50,7 +50,7 @@ final class Guard {
     this.promotion = promotion;
     this.dataDirectory = dataDirectory.toAbsolutePath().normalize();
     this.stateFile = heartbeat.sibling(".guard");
-    this.heartbeatFile = heartbeat.sibling(".alive");
+    this.heartbeat = heartbeat;
   }
 
   /** Returns whether the guard has run recently, and watches one of this member's VIPs. */
@@ -70,7 +70,7 @@ final class Guard {
           Files.isRegularFile(stateFile) ? Files.readAllLines(stateFile) : List.of();
       if (lines.size() >= 5) {
         long age =
-            HeartbeatFile.readUptimeCentiseconds() - Long.parseLong(lines.get(0).split(" ", 2)[0]);
+            heartbeat.readUptimeCentiseconds() - Long.parseLong(lines.get(0).split(" ", 2)[0]);
         return age >= 0 && age < MAX_STATE_AGE ? lines : List.of();
       }
     } catch (IOException | NumberFormatException e) {
@@ -170,7 +170,7 @@ final class Guard {
             host,
             port,
             dataDirectory,
-            promotion.trackFile().isEmpty() ? " " + heartbeatFile : "");
+            promotion.trackFile().isEmpty() ? " " + heartbeat.sibling(".alive") : "");
   }
 
   private String describeProcessCheck() {

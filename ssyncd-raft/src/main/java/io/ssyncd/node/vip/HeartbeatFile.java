@@ -3,7 +3,6 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * <p>Only the thread that writes keepalived's track file writes and closes this one.
  */
 final class HeartbeatFile {
-  private static final Path UPTIME = Path.of("/proc/uptime");
+
   private static final Logger log = LoggerFactory.getLogger(HeartbeatFile.class);
 
   /** The script takes over at 1.75 s. The margin covers the resolution of the uptime. */
@@ -116,12 +115,7 @@ final class HeartbeatFile {
     }
   }
 
-  /**
-   * Returns the host's uptime in hundredths of a second. The first field of /proc/uptime always has
-   * two decimals.
-   */
-  static long readUptimeCentiseconds() throws IOException {
-    String line = Files.readString(UPTIME, StandardCharsets.US_ASCII);
-    return Long.parseLong(line.substring(0, line.indexOf(' ')).replace(".", ""));
+  long readUptimeCentiseconds() throws IOException {
+    return runtime.uptime().toMillis() / 10;
   }
 }

@@ -3,7 +3,6 @@ package io.ssyncd.node.clock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.HostClock;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.lang.reflect.Proxy;
@@ -29,8 +28,7 @@ class ClockAdjustedTableViewTest {
   private static OptionalLong watermark(Scope scope, long ownErrorMs, long leadersErrorMs) {
     HostClock clock = new HostClock(() -> NOW_MS + ownErrorMs, () -> 0);
     clock.setPeerClockOffsets(List.of(NOW_MS + leadersErrorMs, NOW_MS, NOW_MS, NOW_MS));
-    return new ClockAdjustedTableView(
-            MemberRuntime.system(), TABLE, () -> leadersErrorMs - ownErrorMs, clock)
+    return new ClockAdjustedTableView(TABLE, () -> leadersErrorMs - ownErrorMs, clock)
         .clearedOrPurgedAtMs(scope);
   }
 

@@ -5,6 +5,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -42,6 +43,7 @@ public final class SimulatedRuntime implements MemberRuntime {
   private final long originNanos;
   private final Map<Object, List<Simulator.Wait>> waitsByMonitor = new IdentityHashMap<>();
   private final List<Simulator.Event> deferred = new ArrayList<>();
+  private final Map<String, Runnable> observersByThread = new HashMap<>();
   private @Nullable HostClock hostClock;
   private long clockErrorMs;
   private boolean paused;
@@ -93,6 +95,13 @@ public final class SimulatedRuntime implements MemberRuntime {
     return simulator.schedule(this, nanos(delay), task, null);
   }
 
+  /**
+   * Lets a model see at once what a loop has written to a file. Call before the loop is created.
+   */
+  public void afterEachTaskOf(String threadName, Runnable observer) {
+    observersByThread.put(threadName, observer);
+  }
+
   /** Returns whether a due event may run now. It keeps the events of a paused process. */
   boolean admit(Simulator.Event event) {
     if (paused && !killed) {
@@ -114,6 +123,11 @@ public final class SimulatedRuntime implements MemberRuntime {
   @Override
   public long currentTimeMillis() {
     return START.toEpochMilli() + TimeUnit.NANOSECONDS.toMillis(simulator.nanos()) + clockErrorMs;
+  }
+
+  @Override
+  public Duration uptime() {
+    return Duration.ofHours(1).plusNanos(simulator.nanos());
   }
 
   @Override
@@ -145,10 +159,18 @@ public final class SimulatedRuntime implements MemberRuntime {
   @Override
   public NodeLoop newLoop(String threadName) {
     Pool thread = new Pool(1, Integer.MAX_VALUE);
+    Runnable observer = observersByThread.get(threadName);
     return new NodeLoop(this::nanoTime) {
       @Override
       protected Timer enqueue(Duration delay, Runnable task) {
-        return thread.schedule(delay, task);
+        return thread.schedule(
+            delay,
+            observer == null
+                ? task
+                : () -> {
+                  task.run();
+                  observer.run();
+                });
       }
 
       @Override

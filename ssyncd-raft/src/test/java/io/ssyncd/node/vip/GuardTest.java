@@ -118,7 +118,7 @@ class GuardTest {
 
   @Test
   void ignoresTheFilesOfAnEarlierBoot() throws Exception {
-    long earlierUptime = HeartbeatFile.readUptimeCentiseconds() + 8_640_000;
+    long earlierUptime = MemberRuntime.system().uptime().toMillis() / 10 + 8_640_000;
     Files.writeString(heartbeat, earlierUptime + "\n");
     Files.writeString(state, earlierUptime + " - - -\n");
 
@@ -274,7 +274,7 @@ class GuardTest {
   }
 
   private int run(List<Object> arguments) throws Exception {
-    long now = HeartbeatFile.readUptimeCentiseconds();
+    long now = MemberRuntime.system().uptime().toMillis() / 10;
     Path uptime = Files.writeString(dir.resolve("uptime"), BigDecimal.valueOf(now, 2) + " 0\n");
     if (daemonWorks) {
       Files.writeString(heartbeat, now + "\n");
