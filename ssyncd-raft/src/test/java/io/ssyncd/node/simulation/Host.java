@@ -1,0 +1,263 @@
+package io.ssyncd.node.simulation;
+
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.node.SimulatedNodes;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.runtime.SimulatedRuntime;
+import io.ssyncd.node.vip.TrackFile;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Comparator;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** One machine with its daemon, proxy and disk. An action that does not apply now does nothing. */
+final class Host {
+  final int index;
+  final String name;
+  final String address;
+  final boolean witness;
+  final Path dataDirectory;
+  final Path trackFile;
+  final ProxyKind.Proxy proxy;
+  LogModel.Disk disk = new LogModel.Disk();
+  boolean powered;
+  boolean proxyRuns;
+  long proxyChangedNanos;
+  boolean holdsVip;
+  int trackValue;
+
+  /** The daemon's process and its log; null while no daemon runs. */
+  @Nullable SimulatedRuntime process;
+
+  @Nullable MemberLog log;
+
+  /** Null until the daemon has started, and from the moment when it begins to stop. */
+  @Nullable SyncNode node;
+
+  private final Site site;
+  private @Nullable GuardModel guard;
+  private Duration clockError = Duration.ZERO;
+  private boolean restartWhenStopped;
+
+  Host(Site site, int index, boolean witness, Path directory) {
+    this.site = site;
+    this.index = index;
+    this.witness = witness;
+    this.name = (witness ? "w" : "lb") + (index + 1);
+    this.address = "192.0.2." + (index + 1) + ":7777";
+    this.dataDirectory = directory.resolve(name).resolve("data");
+    this.trackFile = directory.resolve(name).resolve("run").resolve("ready");
+    this.proxy = site.proxies.newProxy(site.simulator, name);
+  }
+
+  /** Returns whether the daemon's Raft log is open, and its process is not paused. */
+  boolean isDaemonActive() {
+    return process != null && process.isRunning() && log.isOpen();
+  }
+
+  void boot() {
+    if (powered) {
+      return;
+    }
+    site.trace(name, "boots");
+    powered = true;
+    if (site.mode.hasTrackFile() && !witness) {
+      trackValue = TrackFile.FORCE_FAULT;
+      guard = new GuardModel(site, this);
+    }
+    uncheck(() -> Files.createDirectories(trackFile.getParent()));
+    startProxy();
+    site.simulator.after(Duration.ofMillis(site.random().nextInt(3_000)), this::startDaemon);
+  }
+
+  void cutPower() {
+    if (!powered) {
+      return;
+    }
+    site.trace(name, "loses power");
+    powered = false;
+    endProcess();
+    killProxy();
+    if (guard != null) {
+      guard.stop();
+      guard = null;
+    }
+    // The commit index is not synced with each entry.
+    disk.commitIndex = Math.max(disk.snapshotIndex, disk.commitIndex - site.random().nextInt(20));
+    disk.incomplete = true;
+    delete(trackFile.getParent());
+  }
+
+  void startDaemon() {
+    restartWhenStopped = process != null;
+    if (!powered || process != null) {
+      return;
+    }
+    site.trace(name, "starts its daemon");
+    process = site.simulator.newProcess(name);
+    process.stepClock(clockError);
+    if (guard != null) {
+      process.afterEachTaskOf("ssyncd-track-" + name, guard::rereadTrackFile);
+    }
+    log = new MemberLog(site, this, process);
+    SyncNode starting =
+        SimulatedNodes.create(
+            process,
+            site.configOf(this),
+            log,
+            witness ? List.of() : proxy.endpoints(process, dataDirectory),
+            vip -> holdsVip);
+    process.start(
+        "main",
+        () -> {
+          try {
+            starting.start();
+          } catch (LogRefusedException e) {
+            throw new AssertionError(name + " cannot start: " + e.getMessage(), e);
+          }
+          node = starting;
+        });
+  }
+
+  /** Stops the daemon as SIGTERM does. */
+  void stopDaemon() {
+    SyncNode stopping = node;
+    if (stopping == null) {
+      return;
+    }
+    site.trace(name, "stops its daemon");
+    node = null;
+    restartWhenStopped = false;
+    process.start(
+        "shutdown",
+        () -> {
+          stopping.close();
+          // The track file's thread may still be writing its last value.
+          process.after(
+              Duration.ofMillis(10),
+              () -> {
+                endProcess();
+                if (restartWhenStopped) {
+                  startDaemon();
+                }
+              });
+        });
+  }
+
+  void killDaemon() {
+    if (process != null) {
+      site.trace(name, "has its daemon killed");
+      endProcess();
+    }
+  }
+
+  private void endProcess() {
+    if (process != null) {
+      process.kill();
+      process = null;
+      log = null;
+      node = null;
+      proxy.onDaemonEnded();
+      // This JVM still holds the lock of the old file.
+      uncheck(() -> Files.deleteIfExists(dataDirectory.resolve("lock")));
+      if (guard != null && powered) {
+        guard.copyStoppedValue();
+      }
+    }
+  }
+
+  void setDaemonPaused(boolean paused) {
+    if (process != null && process.isRunning() == paused) {
+      site.trace(name, paused ? "has its daemon paused" : "has its daemon resumed");
+      if (paused) {
+        process.pause();
+      } else {
+        process.resume();
+      }
+    }
+  }
+
+  /** Kills the daemon, and deletes its data directory. */
+  void wipe() {
+    killDaemon();
+    site.trace(name, "is wiped");
+    disk = new LogModel.Disk();
+    disk.mayVote = false;
+    delete(dataDirectory);
+  }
+
+  void startProxy() {
+    if (powered && !witness && !proxyRuns) {
+      site.trace(name, "starts its proxy");
+      proxyRuns = true;
+      proxyChangedNanos = site.nanos();
+      proxy.start();
+    }
+  }
+
+  void killProxy() {
+    if (proxyRuns) {
+      site.trace(name, "has its proxy killed");
+      proxyRuns = false;
+      proxyChangedNanos = site.nanos();
+      proxy.kill();
+    }
+  }
+
+  void reloadProxy() {
+    if (proxyRuns) {
+      site.trace(name, "reloads its proxy");
+      proxy.reload();
+    }
+  }
+
+  void stepClock(Duration step) {
+    site.trace(name, "steps its clock by " + step.toSeconds() + " s");
+    clockError = clockError.plus(step);
+    if (process != null) {
+      process.stepClock(step);
+    }
+  }
+
+  void setTrackValue(int value) {
+    if (trackValue != value) {
+      trackValue = value;
+      site.trace(name, "has the track value " + value);
+    }
+  }
+
+  static void delete(Path tree) {
+    uncheck(
+        () -> {
+          if (Files.exists(tree)) {
+            try (Stream<Path> paths = Files.walk(tree)) {
+              for (Path path : paths.sorted(Comparator.reverseOrder()).toList()) {
+                Files.delete(path);
+              }
+            }
+          }
+        });
+  }
+
+  private interface FileOperation {
+    void run() throws IOException;
+  }
+
+  private static void uncheck(FileOperation operation) {
+    try {
+      operation.run();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Override
+  public String toString() {
+    return name;
+  }
+}

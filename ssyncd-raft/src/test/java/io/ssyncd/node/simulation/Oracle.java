@@ -1,0 +1,313 @@
+package io.ssyncd.node.simulation;
+
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Warning;
+import io.ssyncd.node.vip.TrackFile;
+import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.SessionTable;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.BitSet;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks the guarantees of a history from the outside. It knows which faults are in force and what
+ * the log has committed, but reads nothing of a daemon apart from its status and track file.
+ *
+ * <ul>
+ *   <li>A committed session leaves the replicated state only by a purge, and never returns.
+ *   <li>The replicated state names only a server that the client was given.
+ *   <li>A client with a committed session gets its server, unless an {@link Exemption} applies.
+ *   <li>With the strict gate, a new leader takes the VIP only with all committed sessions.
+ *   <li>Exit code 0 means that no fault has lasted, and that every proxy has the sessions.
+ *   <li>After the last fault, the proxies converge, the VIP settles on the leader, and the exit
+ *       code returns to 0.
+ * </ul>
+ */
+final class Oracle {
+  /** A working balancer has a session this long after its commit, or after its own recovery. */
+  private static final long CATCH_UP_NANOS = Duration.ofSeconds(5).toNanos();
+
+  /** The status shows a fault after this time. */
+  private static final long DETECTION_NANOS = Duration.ofSeconds(4).toNanos();
+
+  private static final long NEVER = Long.MAX_VALUE / 2;
+
+  /** A broken guarantee. */
+  static final class Violation extends AssertionError {
+    /** The client concerned, or -1. */
+    final int client;
+
+    Violation(int client, String message) {
+      super(message);
+      this.client = client;
+    }
+  }
+
+  private static final class Client {
+    final BitSet givenServers = new BitSet();
+    @Nullable Integer committedServer;
+    long committedNanos;
+
+    /** When the client was last given a server that differs from its previous or committed one. */
+    long contestedNanos = -NEVER;
+
+    @Nullable Integer lastServer;
+    long lastRequestNanos;
+    boolean purgeRequested;
+    boolean purged;
+  }
+
+  final Map<Exemption, Long> exemptions = new EnumMap<>(Exemption.class);
+  long requests;
+  long healthyStatuses;
+
+  private final Site site;
+  private final SessionTable committed = new SessionTable();
+  private final List<Client> clients = new ArrayList<>();
+
+  /** Since when each host has had a running proxy and a daemon with a quorum, or NEVER. */
+  private final long[] workingSince;
+
+  /** When each host last worked. */
+  private final long[] lastWorked;
+
+  /** Each proxy must have the sessions that were committed before this time. */
+  private final long[] owesUntil;
+
+  /** All balancers have worked together for a while after this time. */
+  private long agreedUntil = -NEVER;
+
+  private final int[] trackValues;
+
+  Oracle(Site site) {
+    this.site = site;
+    this.workingSince = new long[site.hosts.size()];
+    this.lastWorked = new long[site.hosts.size()];
+    this.owesUntil = new long[site.hosts.size()];
+    this.trackValues = new int[site.hosts.size()];
+    Arrays.fill(workingSince, NEVER);
+    Arrays.fill(owesUntil, -NEVER);
+  }
+
+  private Client client(int number) {
+    while (clients.size() <= number) {
+      clients.add(new Client());
+    }
+    return clients.get(number);
+  }
+
+  void tick() {
+    long now = site.nanos();
+    Host leader = site.log.leader();
+    long allWorkSince = 0;
+    for (Host host : site.hosts) {
+      int i = host.index;
+      boolean works =
+          leader != null
+              && (host.equals(leader) || site.canTalk(host, leader))
+              && (host.witness || host.proxyRuns);
+      workingSince[i] =
+          works ? Math.max(Math.min(workingSince[i], now), host.proxyChangedNanos) : NEVER;
+      if (host.isDaemonActive()
+          && (host.witness || host.proxyRuns)
+          && site.hosts.stream().allMatch(other -> site.isConnected(host, other))) {
+        lastWorked[i] = now;
+      }
+      if (now - workingSince[i] >= CATCH_UP_NANOS) {
+        owesUntil[i] = now - CATCH_UP_NANOS;
+      }
+      allWorkSince = Math.max(allWorkSince, workingSince[i]);
+      if (host.trackValue == TrackFile.READY && trackValues[i] != TrackFile.READY) {
+        checkGate(host);
+      }
+      trackValues[i] = host.trackValue;
+    }
+    if (now - allWorkSince >= 2 * CATCH_UP_NANOS) {
+      agreedUntil = now - 2 * CATCH_UP_NANOS;
+    }
+  }
+
+  void onCommit(LogModel.Committed entry, long index) {
+    if (entry.bytes() == null) {
+      return;
+    }
+    var unused = committed.apply(index, entry.atMs(), entry.bytes());
+    for (int number = 0; number < clients.size(); number++) {
+      Client client = clients.get(number);
+      SessionRecord record = committed.get(site.proxies.keyOf(number));
+      Integer server = record == null ? null : site.proxies.serverOf(record);
+      if (!Objects.equals(server, client.committedServer)) {
+        site.trace(number, server == null ? "is deleted" : "is committed with server " + server);
+        checkChange(number, client, server);
+        client.committedServer = server;
+        client.committedNanos = site.nanos();
+      }
+    }
+  }
+
+  private void checkChange(int number, Client client, @Nullable Integer server) {
+    if (server == null) {
+      require(client.purgeRequested, number, "The committed session of client %d was lost.");
+    } else {
+      require(!client.purged, number, "The purged session of client %d has returned.");
+      require(client.givenServers.get(server), number, "Client %d never had its committed server.");
+      require(
+          client.committedServer == null || client.purgeRequested || isContested(client),
+          number,
+          "The committed session of client %d was moved.");
+    }
+  }
+
+  /** Returns whether some balancer may still hold a different server from the committed one. */
+  private boolean isContested(Client client) {
+    return client.contestedNanos >= agreedUntil && client.contestedNanos != -NEVER;
+  }
+
+  void onServed(int number, Host host, int server) {
+    requests++;
+    Client client = client(number);
+    boolean changed = client.lastServer == null || server != client.lastServer;
+    boolean moved = client.committedServer != null && server != client.committedServer;
+    if (changed || moved) {
+      site.trace(number, "gets server " + server + " from " + host);
+    }
+    if (moved) {
+      Exemption exemption = exemption(client, host);
+      require(exemption != null, number, "Client %d did not get its committed server.");
+      exemptions.merge(exemption, 1L, Long::sum);
+    }
+    if (moved || (changed && client.lastServer != null)) {
+      client.contestedNanos = site.nanos();
+    }
+    client.givenServers.set(server);
+    client.lastServer = server;
+    client.lastRequestNanos = site.nanos();
+  }
+
+  /** Returns why the host's proxy need not have the client's committed server, or null. */
+  private @Nullable Exemption exemption(Client client, Host host) {
+    if (host.proxyChangedNanos > owesUntil[host.index]) {
+      return Exemption.PROXY_NOT_RESTORED;
+    }
+    if (client.committedNanos > owesUntil[host.index]) {
+      return site.nanos() - client.committedNanos <= CATCH_UP_NANOS
+          ? Exemption.SESSION_IN_TRANSIT
+          : Exemption.BALANCER_CUT_OFF;
+    }
+    return isContested(client) ? Exemption.CLIENT_USED_BOTH_SIDES : null;
+  }
+
+  /** Returns whether a client has a session that no balancer can still be about to change. */
+  boolean isSettled(int number) {
+    Client client = client(number);
+    return client.committedServer != null && !isContested(client);
+  }
+
+  void onPurgeRequested(int number) {
+    client(number).purgeRequested = true;
+  }
+
+  void onPurged(int number) {
+    Client client = client(number);
+    client.purged = true;
+    require(client.committedServer == null, number, "The purge of client %d left its session.");
+  }
+
+  private void checkGate(Host host) {
+    // The daemon needs a moment to notice that its proxy has restarted.
+    if (site.mode == Site.Mode.STRICT_GATE
+        && host.equals(site.log.leader())
+        && host.proxyRuns
+        && site.nanos() - host.proxyChangedNanos > CATCH_UP_NANOS) {
+      requireSessions(host, Duration.ofSeconds(1).toNanos(), "has the track value 100");
+    }
+  }
+
+  private void requireSessions(Host host, long minAgeNanos, String claim) {
+    for (int number = 0; number < clients.size(); number++) {
+      Client client = clients.get(number);
+      require(
+          !isSettled(number)
+              || client.purgeRequested
+              || site.nanos() - client.committedNanos < minAgeNanos
+              || client.committedServer.equals(host.proxy.serverOf(number)),
+          number,
+          host + " " + claim + ", but its proxy lacks the session of client %d.");
+    }
+  }
+
+  void onStatus(Host asked, NodeStatus status) {
+    if (!status.quorum() || !faults(status).isEmpty()) {
+      return;
+    }
+    healthyStatuses++;
+    for (Host host : site.hosts) {
+      require(
+          site.nanos() - lastWorked[host.index] < DETECTION_NANOS,
+          -1,
+          "The status of " + asked + " exits with 0, although " + host + " has a lasting fault.");
+      if (host.proxyRuns && site.nanos() - host.proxyChangedNanos >= DETECTION_NANOS) {
+        requireSessions(host, CATCH_UP_NANOS, "is ready in the status of " + asked);
+      }
+    }
+  }
+
+  /** Returns the warnings that make {@code ssyncdctl status} exit with 1. */
+  private static List<Warning> faults(NodeStatus status) {
+    return status.warnings().stream()
+        .filter(warning -> WarningCatalogue.severityOf(warning).makesMemberUnhealthy())
+        .toList();
+  }
+
+  /**
+   * Checks the end of a history.
+   *
+   * @param calm the time for which the site must have been settled
+   */
+  void checkSettled(Duration calm) {
+    long calmSince = site.nanos() - calm.toNanos();
+    Host leader = site.log.leader();
+    require(leader != null && !leader.witness, -1, "No balancer leads.");
+    if (site.mode != Site.Mode.ACTIVE_ACTIVE) {
+      List<Host> holders = site.keepalived.holders();
+      require(holders.equals(List.of(leader)), -1, leader + " leads, but the VIP is on " + holders);
+      require(site.keepalived.lastMoveNanos < calmSince, -1, "The VIP has not settled.");
+    }
+    for (Host host : site.hosts) {
+      require(host.node != null, -1, "The daemon of " + host + " has not started.");
+      NodeStatus status = host.node.status();
+      if (!status.quorum() || !faults(status).isEmpty()) {
+        throw new Violation(-1, host + " reports faults that have ended: " + faults(status));
+      }
+    }
+    for (int number = 0; number < clients.size(); number++) {
+      Client client = clients.get(number);
+      require(
+          client.lastRequestNanos < calmSince
+              || site.nanos() - client.lastRequestNanos < CATCH_UP_NANOS
+              || Objects.equals(client.lastServer, client.committedServer),
+          number,
+          "The session that client %d uses is not committed.");
+      for (Host host : site.balancers()) {
+        require(
+            (client.committedServer == null && !client.purged)
+                || Objects.equals(client.committedServer, host.proxy.serverOf(number)),
+            number,
+            "The proxy of " + host + " has not converged for client %d.");
+      }
+    }
+  }
+
+  private static void require(boolean condition, int client, String message) {
+    if (!condition) {
+      throw new Violation(client, message.formatted(client));
+    }
+  }
+}
