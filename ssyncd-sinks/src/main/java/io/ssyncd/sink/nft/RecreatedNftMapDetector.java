@@ -1,5 +1,6 @@
 package io.ssyncd.sink.nft;
 
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -7,6 +8,7 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftMaps;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -28,10 +30,7 @@ import org.slf4j.LoggerFactory;
  * Only one thread may poll.
  */
 final class RecreatedNftMapDetector {
-  private static final long MIN_POLL_INTERVAL_NANOS = 500_000_000;
-
-  /** The pause after a poll is at least this many times the poll's duration. */
-  private static final int PAUSE_TO_WORK_RATIO = 100;
+  private static final Pacer PACER = new Pacer(100, Duration.ofMillis(500));
 
   /**
    * The total number of element lookups in one call of {@link #detectLostElements}, divided among
@@ -197,7 +196,7 @@ final class RecreatedNftMapDetector {
     }
     Set<Scope> found = maps.tryQuery(this::findRecreatedMaps, Set.of());
     long now = System.nanoTime();
-    dueNanos = now + Math.max(MIN_POLL_INTERVAL_NANOS, PAUSE_TO_WORK_RATIO * (now - began));
+    dueNanos = now + PACER.pauseNanos(now - began);
     return found;
   }
 

@@ -1,10 +1,12 @@
 package io.ssyncd.sink.recent;
 
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.recent.KernelTable;
 import io.ssyncd.source.recent.KernelTables;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -20,10 +22,7 @@ import org.slf4j.LoggerFactory;
  * otherwise take more than 1% of the time. Not thread-safe.
  */
 final class EmptiedRecentTableDetector {
-  private static final long MIN_POLL_INTERVAL_NANOS = 500_000_000;
-
-  /** The pause after a poll is at least this many times the poll's duration. */
-  private static final int PAUSE_TO_WORK_RATIO = 100;
+  private static final Pacer PACER = new Pacer(100, Duration.ofMillis(500));
 
   private static final Logger log = LoggerFactory.getLogger(EmptiedRecentTableDetector.class);
 
@@ -73,7 +72,7 @@ final class EmptiedRecentTableDetector {
     }
     Set<Scope> found = findNewlyEmptiedTables();
     long now = System.nanoTime();
-    dueNanos = now + Math.max(MIN_POLL_INTERVAL_NANOS, PAUSE_TO_WORK_RATIO * (now - began));
+    dueNanos = now + PACER.pauseNanos(now - began);
     return found;
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.sink.recent;
 
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
@@ -55,14 +56,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    */
   static final long MAX_PENDING_ROWS = 1_000_000;
 
-  private static final long PAUSE_MS = 500;
-  private static final long LONGEST_PAUSE_MS = 60_000;
-
-  /**
-   * After each scan for expired rows, the scheduler pauses for this many times the scan's duration,
-   * but for at least {@link #PAUSE_MS} and at most {@link #LONGEST_PAUSE_MS}.
-   */
-  private static final int PAUSE_TO_WORK_RATIO = 10;
+  /** Paces the scans for expired rows by their duration. */
+  private static final Pacer PACER = new Pacer(10, Duration.ofMillis(500), Duration.ofMinutes(1));
 
   private static final Logger log = LoggerFactory.getLogger(RecentRowExpiryScheduler.class);
 
@@ -90,7 +85,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       ScheduledExecutorService made =
           Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("recent-removals"));
       thread = made;
-      scheduleRemovalOfExpiredRows(PAUSE_MS);
+      scheduleRemovalOfExpiredRows(PACER.minPause().toMillis());
     }
   }
 
@@ -152,8 +147,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
       log.error("Unexpected error while removing expired entries from the xt_recent tables.", e);
     }
     long tookMs = (System.nanoTime() - began) / 1_000_000;
-    scheduleRemovalOfExpiredRows(
-        Math.min(LONGEST_PAUSE_MS, Math.max(PAUSE_MS, PAUSE_TO_WORK_RATIO * tookMs)));
+    scheduleRemovalOfExpiredRows(PACER.pauseMillis(tookMs));
   }
 
   void removeExpiredRows() throws InterruptedException {

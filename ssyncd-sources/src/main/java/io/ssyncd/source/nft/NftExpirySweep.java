@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
@@ -7,8 +8,8 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.ProcessorTime;
 import io.ssyncd.source.polled.Reporter;
+import java.time.Duration;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Deletes expired nftables records from the replicated state if the local kernel has no element for
@@ -22,13 +23,8 @@ final class NftExpirySweep {
   /** How long a record is kept after its expiry, to allow for clock differences between members. */
   static final long GRACE_MS = 10_000;
 
-  private static final long PAUSE_NANOS = TimeUnit.SECONDS.toNanos(10);
-
-  /**
-   * The pause between sweeps is at least this factor times the CPU time of the last sweep. A sweep
-   * is expensive only if it finds many expired records.
-   */
-  private static final int PAUSE_TO_CPU_RATIO = 200;
+  /** Paces by CPU time. A sweep is expensive only if it finds many expired records. */
+  private static final Pacer PACER = new Pacer(200, Duration.ofSeconds(10));
 
   private final NftMapRegistry registry;
   private final Reporter reporter;
@@ -54,7 +50,7 @@ final class NftExpirySweep {
         deleteExpiredRecordsOfMap(scope, nowMs);
       }
     }
-    dueAt = now + Math.max(PAUSE_NANOS, PAUSE_TO_CPU_RATIO * (ProcessorTime.nanos() - begin));
+    dueAt = now + PACER.pauseNanos(ProcessorTime.nanos() - begin);
   }
 
   private void deleteExpiredRecordsOfMap(Scope scope, long nowMs) {

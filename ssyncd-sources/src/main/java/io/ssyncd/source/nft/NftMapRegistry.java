@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Bytes;
@@ -9,6 +10,7 @@ import io.ssyncd.source.polled.ProcessorTime;
 import io.ssyncd.source.polled.Reporter;
 import io.ssyncd.source.polled.SourceHealth;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.Map;
@@ -29,11 +31,8 @@ import org.slf4j.LoggerFactory;
  * <p>One instance belongs to one poller. Only the poller thread calls {@link #discoverMapsIfDue}.
  */
 final class NftMapRegistry {
-  /**
-   * The pause between map discoveries is at least this multiple of their CPU time, because some
-   * hosts have thousands of sets.
-   */
-  private static final int PAUSE_TO_CPU_RATIO = 100;
+  /** Paces map discoveries by their CPU time, because some hosts have thousands of sets. */
+  private static final Pacer PACER = new Pacer(100, Duration.ZERO);
 
   private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
   private static final Logger log = LoggerFactory.getLogger(NftMapRegistry.class);
@@ -125,7 +124,7 @@ final class NftMapRegistry {
         matching.put(map.name(), map);
       }
     }
-    long minPauseNanos = PAUSE_TO_CPU_RATIO * (ProcessorTime.nanos() - begin);
+    long minPauseNanos = PACER.pauseNanos(ProcessorTime.nanos() - begin);
     dueIfStaleAt = nowNanos + minPauseNanos;
     dueAt = nowNanos + Math.max(minPauseNanos, config.interval().toNanos());
     Map<String, MapShape> tracked = new TreeMap<>(matching);
