@@ -48,7 +48,7 @@ public final class LegacyListingWriter {
    */
   public void writeSession(JsonNode json) {
     RecordView item = new RecordView(json);
-    String farm = item.farmOrTableName();
+    String farm = item.scope();
     if (!farm.equals(scope)) {
       scope = farm;
       listener = -1;
@@ -117,7 +117,7 @@ public final class LegacyListingWriter {
   }
 
   private void writeHeaderIfTableChanged(RecordView item) {
-    String table = item.farmOrTableName();
+    String table = item.scope();
     if (!table.equals(scope)) {
       scope = table;
       writeUtf8("# " + TerminalEscaper.escape(table) + "\n");
@@ -126,7 +126,7 @@ public final class LegacyListingWriter {
 
   public void writeRecordCount(JsonNode json) {
     RecordCountView item = new RecordCountView(json);
-    String name = TerminalEscaper.escape(item.farmOrTableName());
+    String name = TerminalEscaper.escape(item.scope());
     if (item.hasCountsPerService()) {
       writeUtf8("farm:  " + name + "\n");
       item.countsPerService().forEach(each -> writeUtf8(each.recordCount() + "\n"));

@@ -6,15 +6,15 @@ import com.fasterxml.jackson.databind.JsonNode;
  * A JSON object in a daemon response that refers to one Pound farm, xt_recent table or nftables
  * map.
  */
-public class FarmOrTableView extends JsonView {
+public class FarmOrTableView extends JsonView implements FarmOrTable {
   private static final String SCOPE = "scope";
 
   public FarmOrTableView(JsonNode json) {
     super(json);
   }
 
-  /** Returns the record kind, such as {@code http}. */
-  public String recordKind() {
+  @Override
+  public String kind() {
     return stringField("kind");
   }
 
@@ -22,7 +22,8 @@ public class FarmOrTableView extends JsonView {
     return json().hasNonNull(SCOPE);
   }
 
-  public String farmOrTableName() {
+  @Override
+  public String scope() {
     return stringField(SCOPE);
   }
 }

@@ -20,7 +20,7 @@ public final class OverrideView extends RecordView {
     boolean server = json().has("server");
     String superseded = stringField("supersededOn", "");
     return List.of(
-        asBytes(farmOrTableName()) + (server ? "/" + stringField("server") : ""),
+        asBytes(scope()) + (server ? "/" + stringField("server") : ""),
         server
             ? stringField("setting")
             : isKeyHidden() ? "hidden-" + keyAlias() : stringField("key"),

@@ -216,7 +216,8 @@ public final class StatusResponse extends ClusterView {
     }
 
     public List<WriteReportView> lastWriteReports() {
-      return mapArrayElements(field("lastReport"), WriteReportView::new);
+      return mapArrayElements(
+          field("lastReport"), each -> ResponseJson.read(each, WriteReportView.class));
     }
 
     /**

@@ -1,123 +1,94 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteReport;
+import io.ssyncd.session.Kind;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
 
 /**
- * The daemon's response to {@code ssyncdctl write}, which restores replicated records into the
- * local Pound and kernel.
+ * The response to {@code write}, which restores replicated records into the local proxies and
+ * kernel.
+ *
+ * @param lastKnown whether the records come from the local replica without confirmation by a
+ *     quorum, so that they may be outdated
+ * @param stateAgeMs the time since the local replica was last known to be up to date
+ * @param errorsByKind the number of errors of each record kind; a 1.0.0 daemon sends none
  */
-public final class WriteResponse extends JsonView {
+public record WriteResponse(
+    int version,
+    String result,
+    boolean dryRun,
+    boolean lastKnown,
+    long stateAgeMs,
+    String node,
+    long index,
+    long term,
+    long epoch,
+    long durationMs,
+    List<WriteReportView> scopes,
+    List<String> errors,
+    Map<String, Integer> errorsByKind,
+    List<String> notes) {
 
-  public WriteResponse(JsonNode json) {
-    super(json);
-  }
-
-  public String writeOutcome() {
-    return stringField("result");
-  }
-
-  public boolean isDryRun() {
-    return field("dryRun").asBoolean();
-  }
-
-  public long logIndex() {
-    return field("index").asLong();
-  }
-
-  public long durationMs() {
-    return field("durationMs").asLong();
+  public static WriteResponse of(WriteReport report) {
+    return new WriteResponse(
+        1,
+        report.result().word(),
+        report.dryRun(),
+        report.lastKnown(),
+        report.stateAgeMs(),
+        report.node(),
+        report.index(),
+        report.term(),
+        report.epoch(),
+        report.durationMs(),
+        report.scopes().stream().map(WriteReportView::of).toList(),
+        report.errors(),
+        ResponseJson.convert(report.errorsByKind(), Kind::word, count -> count),
+        report.notes());
   }
 
   /**
-   * Returns whether the daemon wrote the records from its local replica without confirmation by a
-   * quorum. Such records may be outdated.
+   * The outcome of a write for one farm, table or map.
+   *
+   * @param mismatched how many records failed verification
+   * @param extra how many records exist on this host but not in the replicated state
+   * @param reasons the number of refused or skipped records by reason
+   * @param examples some of the records that failed
+   * @param planned some of the changes that a dry run would make
    */
-  public boolean usedLocalReplicaWithoutQuorum() {
-    return field("lastKnown").asBoolean();
-  }
+  public record WriteReportView(
+      String kind,
+      String scope,
+      long applied,
+      long unchanged,
+      long removed,
+      long refused,
+      long mismatched,
+      long extra,
+      long expired,
+      Map<String, Long> reasons,
+      List<String> examples,
+      List<String> planned,
+      List<String> notes)
+      implements FarmOrTable {
 
-  /**
-   * Returns the milliseconds since this member's copy of the replicated state was last known to be
-   * up to date.
-   */
-  public long localReplicaStalenessMs() {
-    return field("stateAgeMs").asLong();
-  }
-
-  public List<WriteReportView> writeReports() {
-    return mapArrayElements(field("scopes"), WriteReportView::new);
-  }
-
-  public List<String> notesForOperator() {
-    return stringListField("notes");
-  }
-
-  public List<String> errors() {
-    return stringListField("errors");
-  }
-
-  /** Returns the number of errors of each record kind. A 1.0.0 daemon sends none. */
-  public Map<String, Long> errorCountsByRecordKind() {
-    return toCountsByFieldName(field("errorsByKind"));
-  }
-
-  /** The outcome of {@code ssyncdctl write} for one Pound farm, xt_recent table or nftables map. */
-  public static final class WriteReportView extends FarmOrTableView {
-
-    WriteReportView(JsonNode json) {
-      super(json);
-    }
-
-    public OptionalLong writtenRecordCount() {
-      return optionalLongField("applied");
-    }
-
-    public OptionalLong alreadyPresentRecordCount() {
-      return optionalLongField("unchanged");
-    }
-
-    public OptionalLong removedRecordCount() {
-      return optionalLongField("removed");
-    }
-
-    public OptionalLong refusedRecordCount() {
-      return optionalLongField("refused");
-    }
-
-    public OptionalLong verificationMismatchCount() {
-      return optionalLongField("mismatched");
-    }
-
-    /**
-     * Returns how many records exist in this host's Pound or kernel but not in the replicated
-     * state.
-     */
-    public OptionalLong localOnlyRecordCount() {
-      return optionalLongField("extra");
-    }
-
-    /** Returns the number of refused or skipped records by reason. */
-    public Map<String, Long> refusalCountsByReason() {
-      return toCountsByFieldName(field("reasons"));
-    }
-
-    public List<String> failedRecordExamples() {
-      return stringListField("examples");
-    }
-
-    /**
-     * Returns descriptions of some of the changes that {@code ssyncdctl write} would make, if the
-     * command was a dry run.
-     */
-    public List<String> changesPlannedByDryRun() {
-      return stringListField("planned");
-    }
-
-    public List<String> notesForOperator() {
-      return stringListField("notes");
+    public static WriteReportView of(ScopeReport report) {
+      return new WriteReportView(
+          report.scope().kind().word(),
+          report.scope().name(),
+          report.applied(),
+          report.unchanged(),
+          report.removed(),
+          report.refused(),
+          report.mismatched(),
+          report.extra(),
+          report.expired(),
+          ResponseJson.convert(report.reasons(), reason -> reason.word(), count -> count),
+          report.examples(),
+          report.planned(),
+          report.notes());
     }
   }
 }

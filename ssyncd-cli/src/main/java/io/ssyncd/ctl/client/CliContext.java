@@ -189,6 +189,11 @@ public final class CliContext {
     return response.exitCode();
   }
 
+  public <T extends Record> int printResponse(
+      DaemonResponse response, Class<T> type, Function<T, String> renderer) {
+    return printResponse(response, json -> renderer.apply(response.as(type)));
+  }
+
   public void printBytes(byte[] bytes) {
     out.write(bytes, 0, bytes.length);
   }

@@ -124,7 +124,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
   private static long sumRecordCountsOfKind(ImportResponse report, String kind) {
     long count = 0;
     for (RecordCountView scope : report.recordCountsPerFarmOrTable()) {
-      count += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
+      count += scope.kind().equals(kind) ? scope.recordCount() : 0;
     }
     return count;
   }
@@ -167,10 +167,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     for (RecordCountView scope : report.recordCountsPerFarmOrTable()) {
       lines.add(
           "%s %s: %d"
-              .formatted(
-                  scope.recordKind(),
-                  TerminalEscaper.escape(scope.farmOrTableName()),
-                  scope.recordCount()));
+              .formatted(scope.kind(), TerminalEscaper.escape(scope.scope()), scope.recordCount()));
     }
     report.notesForOperator().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
     return lines;

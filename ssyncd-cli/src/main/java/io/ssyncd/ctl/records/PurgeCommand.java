@@ -158,8 +158,8 @@ public final class PurgeCommand extends BaseCommand {
     for (FarmOrTableRecordCount scope : result.purgedRecordCounts()) {
       sum += scope.recordCount();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
-      countsByScope.append(scope.recordKind()).append(' ');
-      countsByScope.append(TerminalEscaper.escape(scope.farmOrTableName()));
+      countsByScope.append(scope.kind()).append(' ');
+      countsByScope.append(TerminalEscaper.escape(scope.scope()));
       countsByScope.append(' ').append(scope.recordCount());
     }
     return sum + " " + noun + (sum == 1 ? "" : "s") + countsByScope;

@@ -119,7 +119,7 @@ public final class WatchCommand extends BaseCommand {
           case "clear" ->
               item.hasFarmOrTableName()
                   ? ReplicationRates.formatRowLabel(item)
-                  : "all " + item.recordKind() + " records";
+                  : "all " + item.kind() + " records";
           default -> RecordText.describeLocationAndKey(item);
         };
     String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";

@@ -93,7 +93,7 @@ public final class WriteCommand extends BaseCommand {
     } else {
       WriteReportPrinter.print(response, kinds, context);
     }
-    if (new WriteResponse(response.result()).usedLocalReplicaWithoutQuorum() && !lastKnown) {
+    if (response.as(WriteResponse.class).lastKnown() && !lastKnown) {
       context
           .err()
           .println(

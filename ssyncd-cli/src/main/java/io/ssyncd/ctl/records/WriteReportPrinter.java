@@ -13,7 +13,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
 import java.util.Set;
 
 /**
@@ -33,8 +32,8 @@ final class WriteReportPrinter {
   private WriteReportPrinter() {}
 
   static void print(DaemonResponse response, ArrayNode requestedRecordKinds, CliContext context) {
-    WriteResponse report = new WriteResponse(response.result());
-    if (!report.isDryRun() && !context.isInteractive()) {
+    WriteResponse report = response.as(WriteResponse.class);
+    if (!report.dryRun() && !context.isInteractive()) {
       formatLegacyResultLines(report, requestedRecordKinds, response.exitCode())
           .forEach(context::printInLegacyFormat);
     }
@@ -63,8 +62,8 @@ final class WriteReportPrinter {
       WriteResponse report, ArrayNode requestedRecordKinds) {
     Set<String> written = new LinkedHashSet<>();
     requestedRecordKinds.forEach(kind -> written.add(kind.asText()));
-    report.writeReports().forEach(scope -> written.add(scope.recordKind()));
-    written.addAll(report.errorCountsByRecordKind().keySet());
+    report.scopes().forEach(scope -> written.add(scope.kind()));
+    written.addAll(report.errorsByKind().keySet());
     return written;
   }
 
@@ -80,16 +79,14 @@ final class WriteReportPrinter {
   }
 
   private static boolean succeededDespiteOtherFailures(WriteResponse report, String kind) {
-    if (!report.writeOutcome().equals("partial")) {
+    if (!report.result().equals("partial")) {
       return false;
     }
     if (hasErrorAffectingRecordKind(report, kind)) {
       return false;
     }
-    for (WriteReportView scope : report.writeReports()) {
-      if (scope.recordKind().equals(kind)
-          && (scope.refusedRecordCount().orElse(0) > 0
-              || scope.verificationMismatchCount().orElse(0) > 0)) {
+    for (WriteReportView scope : report.scopes()) {
+      if (scope.kind().equals(kind) && (scope.refused() > 0 || scope.mismatched() > 0)) {
         return false;
       }
     }
@@ -102,11 +99,10 @@ final class WriteReportPrinter {
    */
   private static boolean hasErrorAffectingRecordKind(WriteResponse report, String kind) {
     long attributed = 0;
-    for (long count : report.errorCountsByRecordKind().values()) {
+    for (long count : report.errorsByKind().values()) {
       attributed += count;
     }
-    return report.errorCountsByRecordKind().containsKey(kind)
-        || attributed < report.errors().size();
+    return report.errorsByKind().containsKey(kind) || attributed < report.errors().size();
   }
 
   /** Formats an age for people, such as "3 min 5 s ago". */
@@ -131,48 +127,48 @@ final class WriteReportPrinter {
     lines.add(
         String.format(
             "%s%s: log index %d, took %d ms%s",
-            report.writeOutcome(),
-            report.isDryRun() ? " (dry run: nothing was changed)" : "",
-            report.logIndex(),
+            report.result(),
+            report.dryRun() ? " (dry run: nothing was changed)" : "",
+            report.index(),
             report.durationMs(),
-            report.usedLocalReplicaWithoutQuorum()
+            report.lastKnown()
                 ? "; the records come from the local replica, which was last known to be up to date"
                     + " "
-                    + formatAge(report.localReplicaStalenessMs())
+                    + formatAge(report.stateAgeMs())
                 : ""));
-    for (WriteReportView scope : report.writeReports()) {
+    for (WriteReportView scope : report.scopes()) {
       lines.add(
-          scope.recordKind()
+          scope.kind()
               + " "
-              + TerminalEscaper.escape(scope.farmOrTableName())
+              + TerminalEscaper.escape(scope.scope())
               + ": "
-              + formatRecordCounts(scope, report.isDryRun()));
-      for (Map.Entry<String, Long> reason : scope.refusalCountsByReason().entrySet()) {
+              + formatRecordCounts(scope, report.dryRun()));
+      for (Map.Entry<String, Long> reason : scope.reasons().entrySet()) {
         boolean expired = reason.getKey().equals("expired");
         lines.add(
             (expired ? "  skipped, " : "  refused, ") + reason.getKey() + ": " + reason.getValue());
       }
-      scope.failedRecordExamples().forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
+      scope.examples().forEach(e -> lines.add("  " + TerminalEscaper.escape(e)));
       appendPlannedChanges(scope, lines);
-      scope.notesForOperator().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
+      scope.notes().forEach(n -> lines.add("  note: " + TerminalEscaper.escape(n)));
     }
-    report.notesForOperator().forEach(n -> lines.add("note: " + TerminalEscaper.escape(n)));
+    report.notes().forEach(n -> lines.add("note: " + TerminalEscaper.escape(n)));
     report.errors().forEach(e -> lines.add("error: " + TerminalEscaper.escape(e)));
     return lines;
   }
 
   private static String formatRecordCounts(WriteReportView scope, boolean dryRun) {
-    return scope.writtenRecordCount().orElse(0)
+    return scope.applied()
         + (dryRun ? " to write" : " written")
-        + formatCountIfPositive(scope.alreadyPresentRecordCount(), "already present")
-        + formatCountIfPositive(scope.removedRecordCount(), dryRun ? "to remove" : "removed")
-        + formatCountIfPositive(scope.refusedRecordCount(), "refused")
-        + formatCountIfPositive(scope.verificationMismatchCount(), "failed verification")
-        + formatCountIfPositive(scope.localOnlyRecordCount(), "found only on this host");
+        + formatCountIfPositive(scope.unchanged(), "already present")
+        + formatCountIfPositive(scope.removed(), dryRun ? "to remove" : "removed")
+        + formatCountIfPositive(scope.refused(), "refused")
+        + formatCountIfPositive(scope.mismatched(), "failed verification")
+        + formatCountIfPositive(scope.extra(), "found only on this host");
   }
 
-  private static String formatCountIfPositive(OptionalLong count, String label) {
-    return count.orElse(0) > 0 ? ", " + count.getAsLong() + " " + label : "";
+  private static String formatCountIfPositive(long count, String label) {
+    return count > 0 ? ", " + count + " " + label : "";
   }
 
   /**
@@ -180,12 +176,9 @@ final class WriteReportPrinter {
    * line such as "and 5 more" counts the rest.
    */
   private static void appendPlannedChanges(WriteReportView writeReport, List<String> lines) {
-    List<String> planned = writeReport.changesPlannedByDryRun();
+    List<String> planned = writeReport.planned();
     planned.forEach(each -> lines.add("  would " + TerminalEscaper.escape(each)));
-    long all =
-        writeReport.writtenRecordCount().orElse(0)
-            + writeReport.removedRecordCount().orElse(0)
-            + writeReport.localOnlyRecordCount().orElse(0);
+    long all = writeReport.applied() + writeReport.removed() + writeReport.extra();
     if (!planned.isEmpty() && all > planned.size()) {
       lines.add("  and " + (all - planned.size()) + " more");
     }

@@ -54,10 +54,7 @@ public final class DigestCommand extends BaseCommand {
     appendComparisonRow(out, "all", "", report.memberDigests());
     for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
       appendComparisonRow(
-          out,
-          scope.recordKind(),
-          TerminalEscaper.escape(scope.farmOrTableName()),
-          scope.memberDigests());
+          out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.memberDigests());
     }
     return out.toString();
   }

@@ -36,8 +36,8 @@ public final class DiffText {
       appendLine(
           out,
           "%-14s %-26s %12d %12d  %s",
-          scope.recordKind(),
-          TerminalEscaper.escape(scope.farmOrTableName()),
+          scope.kind(),
+          TerminalEscaper.escape(scope.scope()),
           scope.recordCountOnFirstMember(),
           scope.recordCountOnSecondMember(),
           scope.comparisonResult());
@@ -61,8 +61,7 @@ public final class DiffText {
   }
 
   private static String formatRecordKey(RecordView record) {
-    String scope =
-        record.recordKind() + " " + TerminalEscaper.escape(record.farmOrTableName()) + ": ";
+    String scope = record.kind() + " " + TerminalEscaper.escape(record.scope()) + ": ";
     if (!record.hasKey()) {
       return scope + record.backendOrClientAddress();
     }

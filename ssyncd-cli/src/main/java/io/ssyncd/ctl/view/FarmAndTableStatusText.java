@@ -1,6 +1,6 @@
 package io.ssyncd.ctl.view;
 
-import io.ssyncd.cli.response.FarmOrTableView;
+import io.ssyncd.cli.response.FarmOrTable;
 import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.LocalWriteStatus;
@@ -138,17 +138,17 @@ public final class FarmAndTableStatusText {
    * Returns whether a status entry stands for all xt_recent tables or all nftables maps, rather
    * than for a single farm, table or map.
    */
-  static boolean coversAllTablesOrMaps(FarmOrTableView statusEntry) {
-    return statusEntry.farmOrTableName().equals(Feed.ALL_TABLES)
-        && !statusEntry.recordKind().equals(RecordKindArgument.HTTP);
+  static boolean coversAllTablesOrMaps(FarmOrTable statusEntry) {
+    return statusEntry.scope().equals(Feed.ALL_TABLES)
+        && !statusEntry.kind().equals(RecordKindArgument.HTTP);
   }
 
   /**
    * Returns the display name of a farm, table or map, or a label such as {@code nft (all maps)} for
    * an entry that stands for all tables or maps.
    */
-  static String formatFarmOrTableName(FarmOrTableView statusEntry) {
-    String kind = statusEntry.recordKind();
+  static String formatFarmOrTableName(FarmOrTable statusEntry) {
+    String kind = statusEntry.kind();
     return coversAllTablesOrMaps(statusEntry)
         ? kind + " (" + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel() + ")"
         : ReplicationRates.formatRowLabel(statusEntry);
@@ -173,7 +173,7 @@ public final class FarmAndTableStatusText {
     List<IngestStatusView> sources = status.ingestStatuses();
     for (int i = 0; i < sources.size(); i++) {
       IngestStatusView source = sources.get(i);
-      String kind = source.recordKind();
+      String kind = source.kind();
       String name = ReplicationRates.formatRowLabel(source);
       Long records = unlistedCounts.remove(name);
       // One ingest status may cover all xt_recent tables or all nftables maps. Its row then shows
@@ -243,11 +243,11 @@ public final class FarmAndTableStatusText {
           grid.addRow(
               TimeText.formatTimestamp(sink.lastWriteTime()),
               ReplicationRates.formatRowLabel(report),
-              MembersText.numberOrDash(report.writtenRecordCount()),
-              MembersText.numberOrDash(report.alreadyPresentRecordCount()),
-              MembersText.numberOrDash(report.removedRecordCount()),
-              MembersText.numberOrDash(report.refusedRecordCount()),
-              MembersText.numberOrDash(report.verificationMismatchCount()));
+              report.applied(),
+              report.unchanged(),
+              report.removed(),
+              report.refused(),
+              report.mismatched());
         }
       }
     }

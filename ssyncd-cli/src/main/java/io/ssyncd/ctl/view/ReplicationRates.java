@@ -1,6 +1,6 @@
 package io.ssyncd.ctl.view;
 
-import io.ssyncd.cli.response.FarmOrTableView;
+import io.ssyncd.cli.response.FarmOrTable;
 import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
@@ -48,8 +48,8 @@ public record ReplicationRates(
   /**
    * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
    */
-  public static String formatRowLabel(FarmOrTableView scopeView) {
-    return scopeView.recordKind() + " " + scopeView.farmOrTableName();
+  public static String formatRowLabel(FarmOrTable scopeView) {
+    return scopeView.kind() + " " + scopeView.scope();
   }
 
   public double totalEventsPerSecond() {

@@ -3,8 +3,8 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.BalancerSummary;
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.FarmOrTable;
 import io.ssyncd.cli.response.FarmOrTableRecordCount;
-import io.ssyncd.cli.response.FarmOrTableView;
 import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.TopResponse;
@@ -143,8 +143,7 @@ public final class TopScreenFormatter {
    * @param ingestStatus the status of reading changes from the local Pound or kernel; an empty
    *     placeholder if this member reports none
    */
-  private record TopScreenRow(
-      FarmOrTableView scope, long recordCount, IngestStatusView ingestStatus) {}
+  private record TopScreenRow(FarmOrTable scope, long recordCount, IngestStatusView ingestStatus) {}
 
   private List<TopScreenRow> buildRowsSortedByRecordCount() {
     Map<String, IngestStatusView> feeds = new HashMap<>();
@@ -163,7 +162,7 @@ public final class TopScreenFormatter {
           new TopScreenRow(
               feed,
               FarmAndTableStatusText.coversAllTablesOrMaps(feed)
-                  ? totalRecordsOfKind(feed.recordKind())
+                  ? totalRecordsOfKind(feed.kind())
                   : 0,
               feed));
     }
@@ -176,7 +175,7 @@ public final class TopScreenFormatter {
   private long totalRecordsOfKind(String kind) {
     long total = 0;
     for (FarmOrTableRecordCount scope : top.recordCountsPerFarmOrTable()) {
-      total += scope.recordKind().equals(kind) ? scope.recordCount() : 0;
+      total += scope.kind().equals(kind) ? scope.recordCount() : 0;
     }
     return total;
   }
@@ -241,7 +240,7 @@ public final class TopScreenFormatter {
     for (RecordCountPerBackend backend : backends) {
       if (rows++ < maxRows) {
         grid.addRow(
-            backend.farmOrTableName(),
+            backend.scope(),
             backend.hasListenerPort() ? Long.toString(backend.listenerPort()) : "-",
             !backend.hasService()
                 ? ""

@@ -3,6 +3,7 @@ package io.ssyncd.ctl.records;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.WriteResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import java.util.List;
@@ -12,7 +13,8 @@ class WriteReportPrinterTest {
   private static List<String> report(String scope) throws Exception {
     String json = "{'result':'ok','dryRun':true,'scopes':[" + scope + "]}";
     return WriteReportPrinter.formatReport(
-        new WriteResponse(new ObjectMapper().readTree(json.replace('\'', '"'))));
+        ResponseJson.read(
+            new ObjectMapper().readTree(json.replace('\'', '"')), WriteResponse.class));
   }
 
   /**
@@ -47,7 +49,7 @@ class WriteReportPrinterTest {
     ObjectMapper mapper = new ObjectMapper();
     String json = "{'result':'partial','scopes':[{'kind':'http'}]," + errors + "}";
     return WriteReportPrinter.formatLegacyResultLines(
-        new WriteResponse(mapper.readTree(json.replace('\'', '"'))),
+        ResponseJson.read(mapper.readTree(json.replace('\'', '"')), WriteResponse.class),
         mapper.createArrayNode().add("http"),
         ExitCode.REFUSED);
   }

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.control.api;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.ssyncd.cli.response.ResponseJson;
 import java.io.IOException;
 import java.io.InputStream;
 
@@ -59,6 +60,10 @@ public interface ControlResponse {
 
   /** Completes the response with a result and the client's exit code. */
   void sendResult(int exitCode, JsonNode result) throws IOException;
+
+  default void sendResult(int exitCode, Record result) throws IOException {
+    sendResult(exitCode, ResponseJson.write(result));
+  }
 
   /** Completes the response with an error message and the client's exit code. */
   void sendError(int exitCode, String error) throws IOException;

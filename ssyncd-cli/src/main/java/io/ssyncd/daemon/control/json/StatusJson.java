@@ -5,7 +5,9 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.ClientPath;
 import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.WriteResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
@@ -168,7 +170,8 @@ public final class StatusJson {
     node.put("failures", sink.failures());
     ArrayNode reports = node.putArray("lastReport");
     sink.lastReports()
-        .forEach(report -> reports.add(WriteCommandResultJson.farmOrTableReportJson(report)));
+        .forEach(
+            report -> reports.add(ResponseJson.write(WriteResponse.WriteReportView.of(report))));
     return node;
   }
 

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
-import io.ssyncd.daemon.control.json.WriteCommandResultJson;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.WriteReport;
@@ -44,8 +43,7 @@ public final class PairModeWriteHandler implements ControlHandler {
       WriteReport report =
           writeRecordsToPoundOrKernel(
               WriteHandler.parseRequest(request, new ConfiguredRecordKinds(node.kinds())));
-      reply.sendResult(
-          WriteCommandResultJson.exitCode(report), WriteCommandResultJson.toJson(report));
+      WriteHandler.sendReport(report, reply);
     } catch (ExecutionException e) {
       throw new IllegalStateException(
           "writing records to the proxy or the kernel failed", e.getCause());

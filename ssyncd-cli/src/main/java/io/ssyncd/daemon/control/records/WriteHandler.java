@@ -1,10 +1,11 @@
 package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.WriteResponse;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
-import io.ssyncd.daemon.control.json.WriteCommandResultJson;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
@@ -16,8 +17,8 @@ import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
 /**
- * Handles {@code write}, which writes replicated records to the proxy or the kernel. {@link
- * WriteCommandResultJson} formats the response.
+ * Handles {@code write}, which writes replicated records to the proxy or the kernel. The response
+ * is a {@link WriteResponse}.
  */
 public final class WriteHandler implements ControlHandler {
   private final SyncNode node;
@@ -32,8 +33,7 @@ public final class WriteHandler implements ControlHandler {
     try {
       WriteReport report =
           node.write(parseRequest(request, new ConfiguredRecordKinds(node.kinds()))).get();
-      reply.sendResult(
-          WriteCommandResultJson.exitCode(report), WriteCommandResultJson.toJson(report));
+      sendReport(report, reply);
     } catch (ExecutionException e) {
       throw new IllegalStateException(
           "writing records to the proxy or the kernel failed", e.getCause());
@@ -64,5 +64,15 @@ public final class WriteHandler implements ControlHandler {
         request.path("dryRun").asBoolean(),
         request.path("lastKnown").asBoolean(),
         request.path("force").asBoolean());
+  }
+
+  static void sendReport(WriteReport report, ControlResponse reply) throws IOException {
+    int exitCode =
+        switch (report.result()) {
+          case OK -> ExitCode.OK;
+          case PARTIAL, REFUSED -> ExitCode.REFUSED;
+          case NOT_WHILE_INGESTING, UNAVAILABLE -> ExitCode.TRY_AGAIN;
+        };
+    reply.sendResult(exitCode, WriteResponse.of(report));
   }
 }
