@@ -1,114 +1,91 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.data.DatasetStatus;
+import io.ssyncd.data.Generation;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
 
 /** The response to {@code data status}. */
-public final class DataStatusResponse extends JsonView {
+public record DataStatusResponse(int version, List<DatasetView> sets) {
 
-  public DataStatusResponse(JsonNode json) {
-    super(json);
+  public static DataStatusResponse of(List<DatasetStatus> sets) {
+    return new DataStatusResponse(1, sets.stream().map(DatasetView::of).toList());
   }
 
-  public List<DatasetView> datasets() {
-    return mapArrayElements(field("sets"), DatasetView::new);
-  }
+  /**
+   * A dataset and its replicas.
+   *
+   * @param live the member on which the dataset is or was last writable; empty until replication
+   *     has been started
+   * @param serving whether the dataset is writable on the leader
+   * @param origin how the dataset became writable
+   * @param generations the dataset's ZFS or btrfs snapshots, oldest first
+   * @param failing the members on which a dataset operation is failing
+   * @param aside the names of the preserved copies on this host
+   */
+  public record DatasetView(
+      String name,
+      Optional<String> live,
+      boolean serving,
+      String origin,
+      Optional<String> generation,
+      List<DatasetSnapshotView> generations,
+      List<DatasetReplica> copies,
+      List<String> failing,
+      List<String> aside,
+      Optional<Long> freeBytes) {
 
-  /** A dataset and its replicas. */
-  public static final class DatasetView extends JsonView {
-    private static final String LIVE = "live";
-
-    DatasetView(JsonNode json) {
-      super(json);
-    }
-
-    public String name() {
-      return stringField("name");
-    }
-
-    public boolean hasReplicationBeenStarted() {
-      return json().hasNonNull(LIVE);
-    }
-
-    /** Returns the member on which the dataset is or was last writable. */
-    public String lastWritableMemberName() {
-      return stringField(LIVE);
-    }
-
-    public boolean isWritableOnLeader() {
-      return field("serving").asBoolean();
-    }
-
-    public String howDatasetBecameWritable() {
-      return stringField("origin");
-    }
-
-    /** Returns the dataset's ZFS or btrfs snapshots, oldest first. */
-    public List<DatasetSnapshotView> snapshots() {
-      return mapArrayElements(field("generations"), DatasetSnapshotView::new);
-    }
-
-    public List<DatasetReplica> replicas() {
-      return mapArrayElements(field("copies"), DatasetReplica::new);
-    }
-
-    public List<String> membersWithFailingReplication() {
-      return stringListField("failing");
-    }
-
-    public List<String> preservedCopyNames() {
-      return stringListField("aside");
+    static DatasetView of(DatasetStatus dataset) {
+      List<DatasetSnapshotView> snapshots =
+          dataset.generations().stream().map(DatasetSnapshotView::of).toList();
+      return new DatasetView(
+          dataset.name(),
+          Optional.ofNullable(dataset.liveMember()),
+          dataset.serving(),
+          dataset.origin(),
+          snapshots.isEmpty()
+              ? Optional.empty()
+              : Optional.of(snapshots.get(snapshots.size() - 1).name()),
+          snapshots,
+          dataset.replicas().stream().map(DatasetReplica::of).toList(),
+          dataset.failingMembers(),
+          dataset.preservedCopies(),
+          Optional.of(dataset.freeBytes()).filter(bytes -> bytes >= 0));
     }
   }
 
-  public static final class DatasetSnapshotView extends JsonView {
+  public record DatasetSnapshotView(String name, String at) {
 
-    DatasetSnapshotView(JsonNode json) {
-      super(json);
-    }
-
-    public String name() {
-      return stringField("name");
-    }
-
-    public String takenAt() {
-      return timestampField("at");
+    static DatasetSnapshotView of(Generation snapshot) {
+      return new DatasetSnapshotView(
+          snapshot.name().toString(), Instant.ofEpochMilli(snapshot.takenMs()).toString());
     }
   }
 
-  public static final class DatasetReplica extends JsonView {
-    private static final String AGE_SECONDS = "ageSeconds";
+  /**
+   * One member's replica of a dataset.
+   *
+   * @param holds the name of the replica's newest snapshot
+   */
+  public record DatasetReplica(
+      String member,
+      boolean reachable,
+      String state,
+      Optional<String> holds,
+      Optional<Long> ageSeconds,
+      long bytesBehind) {
 
-    DatasetReplica(JsonNode json) {
-      super(json);
-    }
-
-    public String memberName() {
-      return stringField("member");
-    }
-
-    public boolean reachable() {
-      return field("reachable").asBoolean();
-    }
-
-    public String replicationState() {
-      return stringField("state");
-    }
-
-    public String snapshotName() {
-      return stringField("holds", "-");
-    }
-
-    public boolean isSnapshotAgeKnown() {
-      return json().hasNonNull(AGE_SECONDS);
-    }
-
-    public long snapshotAgeSeconds() {
-      return field(AGE_SECONDS).asLong();
-    }
-
-    public long bytesBehind() {
-      return field("bytesBehind").asLong();
+    static DatasetReplica of(DatasetStatus.Replica replica) {
+      return new DatasetReplica(
+          replica.member(),
+          replica.reachable(),
+          replica.state().name().toLowerCase(Locale.ROOT),
+          Optional.ofNullable(replica.generation()).map(Object::toString),
+          Optional.ofNullable(replica.timeSinceInSync()).map(Duration::toSeconds),
+          replica.bytesBehind());
     }
   }
 }

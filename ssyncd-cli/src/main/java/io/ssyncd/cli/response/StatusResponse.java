@@ -3,6 +3,7 @@ package io.ssyncd.cli.response;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
+import io.ssyncd.cli.response.DirectoryStatusResponse.DirectorySummary;
 import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -86,11 +87,12 @@ public final class StatusResponse extends ClusterView {
   }
 
   public List<DatasetView> datasets() {
-    return mapArrayElements(field("data"), DatasetView::new);
+    return mapArrayElements(field("data"), each -> ResponseJson.read(each, DatasetView.class));
   }
 
-  public List<DirectoryView> sharedDirectories() {
-    return mapArrayElements(field("directories"), DirectoryView::new);
+  public List<DirectorySummary> sharedDirectories() {
+    return mapArrayElements(
+        field("directories"), each -> ResponseJson.read(each, DirectorySummary.class));
   }
 
   public List<String> membersAwaitingUpgrade() {

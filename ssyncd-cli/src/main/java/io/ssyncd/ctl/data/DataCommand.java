@@ -33,6 +33,7 @@ public final class DataCommand extends BaseCommand {
   static int printStatus(CliContext context, String datasetName) throws ControlException {
     return context.printResponse(
         context.sendRequest(CliContext.newRequest("data-status").put("set", datasetName)),
-        json -> DatasetText.formatStatus(new DataStatusResponse(json)));
+        DataStatusResponse.class,
+        DatasetText::formatStatus);
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DatasetCommandResponse;
+import io.ssyncd.cli.response.DataDropResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -54,6 +54,7 @@ final class DataDropCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-drop").put("name", name).put("dryRun", dryRun);
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "dropping " + name),
-        json -> DatasetText.formatDropResult(new DatasetCommandResponse(json)));
+        DataDropResponse.class,
+        DatasetText::formatDropResult);
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DatasetCommandResponse;
+import io.ssyncd.cli.response.DataSnapshotResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -31,9 +31,9 @@ final class DataPullCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-pull").put("set", set);
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "pulling " + set),
-        json ->
+        DataSnapshotResponse.class,
+        result ->
             DatasetText.formatSnapshotResult(
-                new DatasetCommandResponse(json),
-                "this member's replica is now at snapshot generation"));
+                result, "this member's replica is now at snapshot generation"));
   }
 }

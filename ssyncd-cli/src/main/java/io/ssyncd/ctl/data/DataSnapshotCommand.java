@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DatasetCommandResponse;
+import io.ssyncd.cli.response.DataSnapshotResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -33,8 +33,8 @@ final class DataSnapshotCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-snapshot").put("set", set);
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "taking a snapshot of " + set),
-        json ->
-            DatasetText.formatSnapshotResult(
-                new DatasetCommandResponse(json), "the newest snapshot of the dataset is"));
+        DataSnapshotResponse.class,
+        result ->
+            DatasetText.formatSnapshotResult(result, "the newest snapshot of the dataset is"));
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.DatasetCommandResponse;
+import io.ssyncd.cli.response.DataSnapshotResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -46,9 +46,10 @@ final class DataStartCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("data-start").put("set", set).put("force", force);
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "starting " + set),
-        json ->
+        DataSnapshotResponse.class,
+        result ->
             DatasetText.formatSnapshotResult(
-                new DatasetCommandResponse(json),
+                result,
                 "the dataset is now live (writable) on this member; replication starts from"
                     + " snapshot"));
   }

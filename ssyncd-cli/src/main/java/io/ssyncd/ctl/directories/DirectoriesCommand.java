@@ -1,7 +1,10 @@
 package io.ssyncd.ctl.directories;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DirectoryResponse.Comparison;
+import io.ssyncd.cli.response.DirectoryResponse.Listing;
+import io.ssyncd.cli.response.DirectoryResponse.Result;
+import io.ssyncd.cli.response.DirectoryStatusResponse;
 import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -44,10 +47,15 @@ public final class DirectoriesCommand extends BaseCommand {
   }
 
   /** The daemon sends progress messages until the command ends, so the client never times out. */
-  private static int send(
-      CliContext context, ObjectNode request, String activity, Function<JsonNode, String> formatter)
+  private static <T extends Record> int send(
+      CliContext context,
+      ObjectNode request,
+      String activity,
+      Class<T> type,
+      Function<T, String> formatter)
       throws ControlException {
-    return context.printResponse(context.sendRequestAndShowProgress(request, activity), formatter);
+    return context.printResponse(
+        context.sendRequestAndShowProgress(request, activity), type, formatter);
   }
 
   @Command(
@@ -75,7 +83,9 @@ public final class DirectoriesCommand extends BaseCommand {
     @Override
     protected int run(CliContext context) throws ControlException {
       return context.printResponse(
-          context.sendRequest(request("status", name)), DirectoryText::formatStatus);
+          context.sendRequest(request("status", name)),
+          DirectoryStatusResponse.class,
+          DirectoryText::formatStatus);
     }
   }
 
@@ -105,14 +115,20 @@ public final class DirectoriesCommand extends BaseCommand {
 
     @Override
     protected int run(CliContext context) throws ControlException {
+      if (dismiss) {
+        return send(
+            context,
+            request("dismiss", name).put("path", path),
+            "dismissing",
+            Result.class,
+            result -> DirectoryText.formatResult(result, "file", "moved to the trash"));
+      }
       return send(
           context,
-          request(dismiss ? "dismiss" : "conflicts", name).put("path", path),
-          dismiss ? "dismissing" : "listing",
-          json ->
-              dismiss
-                  ? DirectoryText.formatResult(json, "file", "moved to the trash")
-                  : DirectoryText.formatListing(json, "No conflicts were found."));
+          request("conflicts", name).put("path", path),
+          "listing",
+          Listing.class,
+          listing -> DirectoryText.formatListing(listing, "No conflicts were found."));
     }
   }
 
@@ -152,7 +168,8 @@ public final class DirectoriesCommand extends BaseCommand {
             context,
             request("trash", name).put("path", selected),
             "listing",
-            json -> DirectoryText.formatListing(json, "No files were found in the trash."));
+            Listing.class,
+            listing -> DirectoryText.formatListing(listing, "No files were found in the trash."));
       }
       // An unset variable in a script must not select the whole trash.
       if (name.isEmpty() || selected.isEmpty()) {
@@ -168,7 +185,8 @@ public final class DirectoriesCommand extends BaseCommand {
           context,
           request("empty-trash", name).put("path", selected),
           "deleting",
-          json -> DirectoryText.formatResult(json, "file", "deleted from the trash"));
+          Result.class,
+          result -> DirectoryText.formatResult(result, "file", "deleted from the trash"));
     }
   }
 
@@ -222,7 +240,8 @@ public final class DirectoriesCommand extends BaseCommand {
             context,
             request("refill", name),
             "reverting",
-            json -> DirectoryText.formatRefill(json));
+            Result.class,
+            DirectoryText::formatRefill);
       }
       if (path == null || path.isEmpty()) {
         throw usageError("PATH is missing or empty; write a dot for the whole directory");
@@ -235,7 +254,8 @@ public final class DirectoriesCommand extends BaseCommand {
           context,
           request,
           "restoring",
-          json -> DirectoryText.formatResult(json, "file", "restored"));
+          Result.class,
+          result -> DirectoryText.formatResult(result, "file", "restored"));
     }
   }
 
@@ -262,7 +282,8 @@ public final class DirectoriesCommand extends BaseCommand {
           context,
           request("confirm", name),
           "publishing",
-          json -> DirectoryText.formatResult(json, "held change", "published"));
+          Result.class,
+          result -> DirectoryText.formatResult(result, "held change", "published"));
     }
   }
 
@@ -294,6 +315,7 @@ public final class DirectoriesCommand extends BaseCommand {
           context,
           request("verify", name).put("quick", quick),
           "comparing",
+          Comparison.class,
           DirectoryText::formatComparison);
     }
   }

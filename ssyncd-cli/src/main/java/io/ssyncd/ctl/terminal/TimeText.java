@@ -45,9 +45,10 @@ public final class TimeText {
 
   /**
    * Formats an ISO 8601 timestamp without fractional seconds, such as {@code 2026-01-01T00:00:00Z}.
+   * Returns a dash if the timestamp is empty.
    */
   public static String formatTimestamp(String time) {
-    return time.replaceFirst("\\.\\d+Z$", "Z");
+    return time.isEmpty() ? "-" : time.replaceFirst("\\.\\d+Z$", "Z");
   }
 
   /** Formats milliseconds since 1970 as an ISO 8601 timestamp without fractional seconds. */

@@ -1,11 +1,12 @@
 package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.DataDropResponse;
+import io.ssyncd.cli.response.DataSnapshotResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetReplica;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetSnapshotView;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
-import io.ssyncd.cli.response.DatasetCommandResponse;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.terminal.WordWrapper;
@@ -20,20 +21,20 @@ public final class DatasetText {
 
   public static String formatStatus(DataStatusResponse status) {
     List<String> sets = new ArrayList<>();
-    status.datasets().forEach(set -> sets.add(formatDataset(set)));
+    status.sets().forEach(set -> sets.add(formatDataset(set)));
     return sets.isEmpty() ? "No datasets are configured.\n" : String.join("\n", sets);
   }
 
   private static String formatDataset(DatasetView dataset) {
     StringBuilder out = new StringBuilder();
-    if (dataset.hasReplicationBeenStarted()) {
+    if (dataset.live().isPresent()) {
       out.append(
           WordWrapper.wrap(
-              "", "  ", formatHeadline(dataset) + formatNewestSnapshot(dataset.snapshots())));
-      if (!dataset.howDatasetBecameWritable().isEmpty()) {
-        out.append(WordWrapper.wrap("  ", "  ", dataset.howDatasetBecameWritable()));
+              "", "  ", formatHeadline(dataset) + formatNewestSnapshot(dataset.generations())));
+      if (!dataset.origin().isEmpty()) {
+        out.append(WordWrapper.wrap("  ", "  ", dataset.origin()));
       }
-      if (!dataset.replicas().isEmpty()) {
+      if (!dataset.copies().isEmpty()) {
         out.append('\n').append(replicaTable(dataset));
       }
     } else {
@@ -45,7 +46,7 @@ public final class DatasetText {
                   + ". Move leadership to the host with the data. On that host, run:"));
       out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + dataset.name()));
     }
-    for (String name : dataset.membersWithFailingReplication()) {
+    for (String name : dataset.failing()) {
       out.append(
           WordWrapper.wrap(
               "! ",
@@ -54,7 +55,7 @@ public final class DatasetText {
                   + name
                   + ". Run ssyncdctl status on that member for the reason."));
     }
-    for (String name : dataset.preservedCopyNames()) {
+    for (String name : dataset.aside()) {
       out.append(WordWrapper.wrap("! Preserved copy on this host: ", "  ", name));
     }
     return out.toString();
@@ -62,12 +63,12 @@ public final class DatasetText {
 
   private static String formatHeadline(DatasetView dataset) {
     String name = dataset.name();
-    if (!dataset.hasReplicationBeenStarted()) {
+    if (dataset.live().isEmpty()) {
       return name + ": NOT STARTED";
     }
     return name
-        + (dataset.isWritableOnLeader() ? ": live on " : ": NOT LIVE, was last live on ")
-        + dataset.lastWritableMemberName();
+        + (dataset.serving() ? ": live on " : ": NOT LIVE, was last live on ")
+        + dataset.live().get();
   }
 
   private static String formatNewestSnapshot(List<DatasetSnapshotView> snapshots) {
@@ -75,10 +76,7 @@ public final class DatasetText {
       return "";
     }
     DatasetSnapshotView last = snapshots.get(snapshots.size() - 1);
-    return ", newest snapshot "
-        + last.name()
-        + " taken at "
-        + TimeText.formatTimestamp(last.takenAt());
+    return ", newest snapshot " + last.name() + " taken at " + TimeText.formatTimestamp(last.at());
   }
 
   private static TextGrid replicaTable(DatasetView dataset) {
@@ -90,12 +88,12 @@ public final class DatasetText {
             TextGrid.leftAlignedColumn("GENERATION", 20),
             TextGrid.rightAlignedColumn("AGE", 11),
             TextGrid.rightAlignedColumn("BYTES BEHIND", 13));
-    for (DatasetReplica copy : dataset.replicas()) {
+    for (DatasetReplica copy : dataset.copies()) {
       grid.addRow(
-          copy.memberName(),
+          copy.member(),
           copy.reachable() ? "yes" : "NO",
-          copy.replicationState(),
-          copy.snapshotName(),
+          copy.state(),
+          copy.holds().orElse("-"),
           formatSnapshotAge(copy).orElse("-"),
           copy.bytesBehind());
     }
@@ -103,19 +101,17 @@ public final class DatasetText {
   }
 
   private static Optional<String> formatSnapshotAge(DatasetReplica replica) {
-    return replica.isSnapshotAgeKnown()
-        ? Optional.of(TimeText.formatDuration(Duration.ofSeconds(replica.snapshotAgeSeconds())))
-        : Optional.empty();
+    return replica.ageSeconds().map(Duration::ofSeconds).map(TimeText::formatDuration);
   }
 
   /** Returns a one-sentence summary of a dataset for {@code ssyncdctl status}. */
   static String formatSummary(DatasetView dataset) {
     StringBuilder out = new StringBuilder(formatHeadline(dataset));
-    if (dataset.hasReplicationBeenStarted()) {
-      for (DatasetReplica copy : dataset.replicas()) {
-        String state = copy.replicationState();
+    if (dataset.live().isPresent()) {
+      for (DatasetReplica copy : dataset.copies()) {
+        String state = copy.state();
         out.append("; ")
-            .append(copy.memberName())
+            .append(copy.member())
             .append(
                 state.equals("none")
                     ? " has no replica"
@@ -133,17 +129,16 @@ public final class DatasetText {
    *
    * @param actionDescription the DESCRIPTION part, such as "the newest snapshot of the dataset is"
    */
-  public static String formatSnapshotResult(
-      DatasetCommandResponse result, String actionDescription) {
+  public static String formatSnapshotResult(DataSnapshotResponse result, String actionDescription) {
     return WordWrapper.wrap(
-        "", "  ", result.datasetName() + ": " + actionDescription + " " + result.snapshotName());
+        "", "  ", result.set() + ": " + actionDescription + " " + result.generation());
   }
 
-  public static String formatDropResult(DatasetCommandResponse result) {
-    String actionLabel = result.isDryRun() ? "would destroy " : "destroyed ";
+  public static String formatDropResult(DataDropResponse result) {
+    String actionLabel = result.dryRun() ? "would destroy " : "destroyed ";
     StringBuilder out = new StringBuilder();
     result
-        .destroyedDatasetCopyNames()
+        .dropped()
         .forEach(name -> out.append(actionLabel).append(TerminalEscaper.escape(name)).append('\n'));
     return out.toString();
   }

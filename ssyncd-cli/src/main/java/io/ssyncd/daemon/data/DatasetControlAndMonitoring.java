@@ -2,6 +2,8 @@ package io.ssyncd.daemon.data;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.cli.response.DataStatusResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.DatasetMetricsCollector;
@@ -49,7 +51,7 @@ final class DatasetControlAndMonitoring implements OptionalServiceControl {
 
   @Override
   public JsonNode statusJson() {
-    return DatasetJson.toJsonArray(sets.status());
+    return ResponseJson.writeValue(DataStatusResponse.of(sets.status()).sets());
   }
 
   @Override

@@ -1,6 +1,9 @@
 package io.ssyncd.daemon.data;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataDropResponse;
+import io.ssyncd.cli.response.DataSnapshotResponse;
+import io.ssyncd.cli.response.DataStatusResponse;
 import io.ssyncd.daemon.control.api.BackgroundCommandRunner;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -9,6 +12,7 @@ import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
+import io.ssyncd.data.Generation;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -49,7 +53,7 @@ final class DatasetHandlers {
       return;
     }
     boolean healthy = wanted.stream().allMatch(DatasetHandlers::isHealthy);
-    reply.sendResult(healthy ? ExitCode.OK : ExitCode.REFUSED, DatasetJson.statusDocument(wanted));
+    reply.sendResult(healthy ? ExitCode.OK : ExitCode.REFUSED, DataStatusResponse.of(wanted));
   }
 
   private static boolean isHealthy(DatasetStatus dataset) {
@@ -65,21 +69,19 @@ final class DatasetHandlers {
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
     boolean force = request.path("force").asBoolean();
-    runCommandAndReply(
-        () -> DatasetJson.snapshotResultToJson(set, sets.startReplication(set, force)), reply);
+    runCommandAndReply(() -> toResponse(set, sets.startReplication(set, force)), reply);
   }
 
   private void handleTakeSnapshot(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    runCommandAndReply(() -> DatasetJson.snapshotResultToJson(set, sets.takeSnapshot(set)), reply);
+    runCommandAndReply(() -> toResponse(set, sets.takeSnapshot(set)), reply);
   }
 
   private void handleUpdateLocalReplica(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
     String set = requireField(request, "set");
-    runCommandAndReply(
-        () -> DatasetJson.snapshotResultToJson(set, sets.updateLocalReplica(set)), reply);
+    runCommandAndReply(() -> toResponse(set, sets.updateLocalReplica(set)), reply);
   }
 
   private void handleDropPreservedCopy(ObjectNode request, ControlResponse reply)
@@ -87,8 +89,11 @@ final class DatasetHandlers {
     String name = requireField(request, "name");
     boolean dryRun = request.path("dryRun").asBoolean();
     runCommandAndReply(
-        () -> DatasetJson.dropResultToJson(name, dryRun, sets.dropPreservedCopy(name, dryRun)),
-        reply);
+        () -> new DataDropResponse(1, name, dryRun, sets.dropPreservedCopy(name, dryRun)), reply);
+  }
+
+  private static DataSnapshotResponse toResponse(String set, Generation snapshot) {
+    return new DataSnapshotResponse(1, set, snapshot.name().toString());
   }
 
   private static String requireField(ObjectNode request, String field) {
@@ -102,7 +107,7 @@ final class DatasetHandlers {
     return text;
   }
 
-  private void runCommandAndReply(Callable<ObjectNode> command, ControlResponse reply)
+  private void runCommandAndReply(Callable<Record> command, ControlResponse reply)
       throws IOException, InterruptedException {
     runner.run(command, result -> ExitCode.OK, reply);
   }

@@ -2,6 +2,8 @@ package io.ssyncd.daemon.directories;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.cli.response.DirectoryStatusResponse.DirectorySummary;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
@@ -85,7 +87,8 @@ public final class DirectoryControlAndMonitoring implements OptionalServiceContr
 
   @Override
   public JsonNode statusJson() {
-    return DirectoryJson.summaries(directories.status());
+    return ResponseJson.writeValue(
+        directories.status().stream().map(DirectorySummary::of).toList());
   }
 
   @Override

@@ -1,6 +1,11 @@
 package io.ssyncd.daemon.directories;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DirectoryResponse;
+import io.ssyncd.cli.response.DirectoryResponse.Comparison;
+import io.ssyncd.cli.response.DirectoryResponse.Listing;
+import io.ssyncd.cli.response.DirectoryResponse.Result;
+import io.ssyncd.cli.response.DirectoryStatusResponse;
 import io.ssyncd.daemon.control.api.BackgroundCommandRunner;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -29,8 +34,8 @@ final class DirectoryHandlers {
           DirectoryConfig.MAX_DIRECTORIES,
           Directories.RefusedException.class::isInstance);
 
-  private interface Command {
-    ObjectNode run(String name, ObjectNode request) throws IOException;
+  private interface Command<T> {
+    T run(String name, ObjectNode request) throws IOException;
   }
 
   DirectoryHandlers(Directories directories) {
@@ -38,7 +43,7 @@ final class DirectoryHandlers {
   }
 
   Map<String, ControlHandler> handlersByName() {
-    ToIntFunction<ObjectNode> complete = DirectoryHandlers::exitCodeOfProblems;
+    ToIntFunction<DirectoryResponse> complete = DirectoryHandlers::exitCodeOfProblems;
     return Map.of(
         "directories-status",
         this::handleStatus,
@@ -70,7 +75,7 @@ final class DirectoryHandlers {
     boolean withFileNames = reply.clientCredentials().role() != ControlAccessRole.VIEWERS;
     reply.sendResult(
         wanted.stream().allMatch(DirectoryHandlers::isHealthy) ? ExitCode.OK : ExitCode.REFUSED,
-        DirectoryJson.status(wanted, withFileNames));
+        DirectoryStatusResponse.of(wanted, withFileNames));
   }
 
   private ControlHandler emptyTrashHandler() {
@@ -91,7 +96,8 @@ final class DirectoryHandlers {
   }
 
   /** Returns a handler that runs the command on the named directory, or else on the only one. */
-  private ControlHandler handler(Command command, ToIntFunction<ObjectNode> exitCode) {
+  private <T extends Record> ControlHandler handler(
+      Command<T> command, ToIntFunction<? super T> exitCode) {
     return (request, reply) -> {
       String name = request.path("set").asText("");
       List<DirectoryStatus> wanted = select(name);
@@ -127,50 +133,50 @@ final class DirectoryHandlers {
     return request.path("path").asText("").replaceFirst("^\\.(/+|\\z)", "");
   }
 
-  private ObjectNode list(String name, ObjectNode request, boolean conflicts) throws IOException {
-    return DirectoryJson.listing(name, directories.listKept(name, pathOf(request), conflicts));
+  private Listing list(String name, ObjectNode request, boolean conflicts) throws IOException {
+    return Listing.of(name, directories.listKept(name, pathOf(request), conflicts));
   }
 
-  private ObjectNode dismiss(String name, ObjectNode request) throws IOException {
-    return DirectoryJson.result(name, directories.dismissConflicts(name, pathOf(request)));
+  private Result dismiss(String name, ObjectNode request) throws IOException {
+    return Result.of(name, directories.dismissConflicts(name, pathOf(request)));
   }
 
-  private ObjectNode emptyTrash(String name, String path, String user) throws IOException {
+  private Result emptyTrash(String name, String path, String user) throws IOException {
     log.info(
         "Directory {}: user {} requested to empty the trash at {} on all members.",
         name,
         user,
         UntrustedText.quote(path.isEmpty() ? "." : path));
-    return DirectoryJson.result(name, directories.emptyTrash(name, path));
+    return Result.of(name, directories.emptyTrash(name, path));
   }
 
-  private ObjectNode restore(String name, ObjectNode request) throws IOException {
+  private Result restore(String name, ObjectNode request) throws IOException {
     Instant since =
         request.has("sinceSeconds")
             ? Instant.now().minusSeconds(request.path("sinceSeconds").asLong())
             : Instant.EPOCH;
     String id = request.path("id").asText("");
-    return DirectoryJson.result(name, directories.restore(name, pathOf(request), id, since));
+    return Result.of(name, directories.restore(name, pathOf(request), id, since));
   }
 
-  private ObjectNode refill(String name, ObjectNode unused) throws IOException {
-    return DirectoryJson.result(name, directories.refill(name));
+  private Result refill(String name, ObjectNode unused) throws IOException {
+    return Result.of(name, directories.refill(name));
   }
 
-  private ObjectNode confirm(String name, ObjectNode unused) throws IOException {
-    return DirectoryJson.result(name, directories.confirm(name));
+  private Result confirm(String name, ObjectNode unused) throws IOException {
+    return Result.of(name, directories.confirm(name));
   }
 
-  private ObjectNode verify(String name, ObjectNode request) throws IOException {
+  private Comparison verify(String name, ObjectNode request) throws IOException {
     boolean quick = request.path("quick").asBoolean();
-    return DirectoryJson.comparison(name, quick, directories.verify(name, !quick));
+    return Comparison.of(name, quick, directories.verify(name, !quick));
   }
 
-  private static int exitCodeOfProblems(ObjectNode result) {
-    return result.path("problems").isEmpty() ? ExitCode.OK : ExitCode.TRY_AGAIN;
+  private static int exitCodeOfProblems(DirectoryResponse result) {
+    return result.problems().isEmpty() ? ExitCode.OK : ExitCode.TRY_AGAIN;
   }
 
-  private static int exitCodeOfVerify(ObjectNode result) {
-    return result.path("differences").isEmpty() ? exitCodeOfProblems(result) : ExitCode.REFUSED;
+  private static int exitCodeOfVerify(Comparison result) {
+    return result.differences().isEmpty() ? exitCodeOfProblems(result) : ExitCode.REFUSED;
   }
 }

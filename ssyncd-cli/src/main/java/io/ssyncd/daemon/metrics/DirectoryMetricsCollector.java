@@ -3,10 +3,10 @@ package io.ssyncd.daemon.metrics;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
+import io.ssyncd.cli.response.DirectoryStatusResponse.DirectorySummary;
 import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
 import io.ssyncd.directories.DirectoryStatus;
 import java.util.List;
-import java.util.Locale;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Stream;
@@ -17,11 +17,6 @@ public final class DirectoryMetricsCollector implements MultiCollector {
 
   public DirectoryMetricsCollector(Supplier<List<DirectoryStatus>> directories) {
     this.directories = directories;
-  }
-
-  /** Returns the name of a state in metrics and JSON, such as {@code first-copy}. */
-  public static String stateName(DirectoryStatus.State state) {
-    return state.name().toLowerCase(Locale.ROOT).replace('_', '-');
   }
 
   @Override
@@ -125,7 +120,7 @@ public final class DirectoryMetricsCollector implements MultiCollector {
             state ->
                 new Point(
                     state == status.state() ? 1 : 0,
-                    Labels.of("set", status.name(), "state", stateName(state))));
+                    Labels.of("set", status.name(), "state", DirectorySummary.stateName(state))));
   }
 
   private static Stream<Point> points(

@@ -3,8 +3,9 @@ package io.ssyncd.ctl.view;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DataDropResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
-import io.ssyncd.cli.response.DatasetCommandResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
@@ -29,7 +30,8 @@ class DatasetTextTest {
   void dataStatusHasOneRowPerReplica() throws IOException {
     assertThat(
             DatasetText.formatStatus(
-                new DataStatusResponse(JsonText.parse("{\"sets\": " + SETS + "}"))))
+                ResponseJson.read(
+                    JsonText.parse("{\"sets\": " + SETS + "}"), DataStatusResponse.class)))
         .isEqualTo(
             """
             www: live on lb1, newest snapshot 7-812 taken at 2026-01-01T12:04:10Z
@@ -67,8 +69,9 @@ class DatasetTextTest {
   void dataDropDryRunPrintsWhatWouldBeDestroyed() throws IOException {
     assertThat(
             DatasetText.formatDropResult(
-                new DatasetCommandResponse(
-                    JsonText.parse("{\"dryRun\": true, \"dropped\": [\"t/c/x\"]}"))))
+                ResponseJson.read(
+                    JsonText.parse("{\"dryRun\": true, \"dropped\": [\"t/c/x\"]}"),
+                    DataDropResponse.class)))
         .isEqualTo("would destroy t/c/x\n");
   }
 }

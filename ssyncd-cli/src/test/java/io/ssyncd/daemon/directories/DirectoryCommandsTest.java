@@ -6,6 +6,10 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
+import io.ssyncd.cli.response.DirectoryResponse.Comparison;
+import io.ssyncd.cli.response.DirectoryResponse.Listing;
+import io.ssyncd.cli.response.DirectoryStatusResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.view.DirectoryText;
 import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
@@ -90,7 +94,9 @@ class DirectoryCommandsTest {
     statuses = List.of(status("up", State.FIRST_COPY, 0));
     RecordingReply reply = send("status", "{}");
     assertThat(reply.exit).isEqualTo(ExitCode.REFUSED);
-    assertThat(DirectoryText.formatStatus(reply.result))
+    assertThat(
+            DirectoryText.formatStatus(
+                ResponseJson.read(reply.result, DirectoryStatusResponse.class)))
         .isEqualTo(
             """
             up: first copy, 48,800 changes to fetch; 1,200 files, 3.0 MiB
@@ -105,7 +111,9 @@ class DirectoryCommandsTest {
   @Test
   void statusNamesBothWaysToEndAHeldDeletion() throws Exception {
     statuses = List.of(status("up", State.HELD, 0));
-    assertThat(DirectoryText.formatStatus(send("status", "{}").result))
+    assertThat(
+            DirectoryText.formatStatus(
+                ResponseJson.read(send("status", "{}").result, DirectoryStatusResponse.class)))
         .contains(
             "HOLDING 500 deleted or replaced files",
             "directories confirm up\n",
@@ -117,7 +125,9 @@ class DirectoryCommandsTest {
     statuses = List.of(status("up", State.CURRENT, 1));
     RecordingReply operator = send("status", "{}");
     assertThat(operator.exit).isEqualTo(ExitCode.REFUSED);
-    assertThat(DirectoryText.formatStatus(operator.result))
+    assertThat(
+            DirectoryText.formatStatus(
+                ResponseJson.read(operator.result, DirectoryStatusResponse.class)))
         .contains(SHOWN + ": is a device")
         .doesNotContain("\u001b");
     assertThat(send("status", "{}", new RecordingReply()).result.toString())
@@ -172,20 +182,25 @@ class DirectoryCommandsTest {
     for (String verb : List.of("restore", "trash", "empty-trash", "dismiss", "verify")) {
       assertThat(send(verb, "{}").exit).as(verb).isEqualTo(ExitCode.TRY_AGAIN);
     }
-    assertThat(DirectoryText.formatComparison(send("verify", "{}").result))
+    assertThat(
+            DirectoryText.formatComparison(
+                ResponseJson.read(send("verify", "{}").result, Comparison.class)))
         .startsWith("up: NOT PROVEN EQUAL");
     differences =
         List.of(new Directories.Difference(HOSTILE, new TreeMap<>(Map.of("b", "absent"))));
     RecordingReply different = send("verify", "{}");
     assertThat(different.exit).isEqualTo(ExitCode.REFUSED);
-    assertThat(DirectoryText.formatComparison(different.result))
+    assertThat(
+            DirectoryText.formatComparison(ResponseJson.read(different.result, Comparison.class)))
         .isEqualTo(
             "up: DIFFERENT\n  a: 3 entries\n" + SHOWN + "\n  b: absent\n! c did not respond.\n");
   }
 
   @Test
   void listingPrintsWholePathsAndIds() throws Exception {
-    assertThat(DirectoryText.formatListing(send("trash", "{}").result, "None."))
+    assertThat(
+            DirectoryText.formatListing(
+                ResponseJson.read(send("trash", "{}").result, Listing.class), "None."))
         .isEqualTo(
             SHOWN
                 + "\n  deleted at 1970-01-01T00:00:00Z, 5 B, kept on b, ID b:1\n"

@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.control.api;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.Objects;
@@ -49,11 +48,11 @@ public final class BackgroundCommandRunner {
   }
 
   /** Waits for the command, and completes the reply with its result or failure. */
-  public void run(
-      Callable<ObjectNode> command, ToIntFunction<ObjectNode> exitCode, ControlResponse reply)
+  public <T extends Record> void run(
+      Callable<T> command, ToIntFunction<? super T> exitCode, ControlResponse reply)
       throws IOException, InterruptedException {
     try {
-      ObjectNode result = awaitWithProgress(threads.submit(command), reply);
+      T result = awaitWithProgress(threads.submit(command), reply);
       reply.sendResult(exitCode.applyAsInt(result), result);
     } catch (RejectedExecutionException e) {
       reply.sendError(
@@ -70,7 +69,7 @@ public final class BackgroundCommandRunner {
     }
   }
 
-  private ObjectNode awaitWithProgress(Future<ObjectNode> result, ControlResponse reply)
+  private <T> T awaitWithProgress(Future<T> result, ControlResponse reply)
       throws IOException, InterruptedException, ExecutionException {
     while (true) {
       try {
