@@ -1,9 +1,9 @@
 package io.ssyncd.cli;
 
 import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.FilesStatusResponse.FileSetSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.StatusResponse;
-import io.ssyncd.cli.response.StatusResponse.FileSetSummary;
 import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
@@ -163,12 +163,12 @@ public final class StatusSummary {
   public static String describeFileSets(StatusResponse status, UnaryOperator<String> formatName) {
     List<String> differing = new ArrayList<>();
     for (FileSetSummary set : status.fileSetSummaries()) {
-      if (!set.areFilesEqualOnAllMembers()) {
+      if (!set.equal()) {
         List<String> members = new ArrayList<>();
-        set.differingMembers().forEach(member -> members.add(formatName.apply(member)));
+        set.apart().forEach(member -> members.add(formatName.apply(member)));
         differing.add(
             formatName.apply(set.name())
-                + (set.isUnpublished()
+                + (set.number().isEmpty()
                     ? " has no published version yet"
                     : " differs on " + joinNames(members)));
       }

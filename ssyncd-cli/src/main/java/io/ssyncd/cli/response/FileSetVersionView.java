@@ -1,42 +1,34 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.files.FileSetVersion;
+import java.time.Instant;
+import java.util.Locale;
+import java.util.Optional;
 
-/** A version of a file set. */
-public final class FileSetVersionView extends JsonView {
-  private static final String NUMBER = "number";
+/**
+ * A version of a file set.
+ *
+ * @param base the number of the previous version, or 0 if there is none
+ * @param note the operator's comment
+ * @param why why this version was refused or rolled back
+ */
+public record FileSetVersionView(
+    long number,
+    long base,
+    String author,
+    String note,
+    String at,
+    String state,
+    Optional<String> why) {
 
-  public FileSetVersionView(JsonNode json) {
-    super(json);
-  }
-
-  public long versionNumber() {
-    return field(NUMBER).asLong();
-  }
-
-  /** Returns the version number as text, or an empty string if the number is missing. */
-  public String versionNumberAsText() {
-    return stringField(NUMBER);
-  }
-
-  public String author() {
-    return stringField("author");
-  }
-
-  public String publishedAt() {
-    return timestampField("at");
-  }
-
-  public String operatorComment() {
-    return stringField("note");
-  }
-
-  public String rolloutState() {
-    return stringField("state");
-  }
-
-  /** Returns why this version was refused or rolled back, or an empty string. */
-  public String refusalOrRollbackReason() {
-    return stringField("why", "");
+  public static FileSetVersionView of(FileSetVersion version) {
+    return new FileSetVersionView(
+        version.number(),
+        version.base(),
+        version.author(),
+        version.note(),
+        Instant.ofEpochMilli(version.atMs()).toString(),
+        version.state().name().toLowerCase(Locale.ROOT),
+        Optional.ofNullable(version.why()));
   }
 }

@@ -1,82 +1,53 @@
 package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ResponseJson.Inline;
+import io.ssyncd.cli.response.ResponseJson.OmitIfDefault;
 import java.util.List;
+import java.util.Optional;
 
-/** The response to {@code files diff}. */
-public final class FilesDiffResponse extends JsonView {
-  private static final String WITHHELD = "withheld";
-
-  public FilesDiffResponse(JsonNode json) {
-    super(json);
-  }
-
-  /**
-   * Returns the member name or the file set version number with which the local files were
-   * compared. Returns an empty string if no version has been published.
-   */
-  public String comparisonBaseline() {
-    return stringField("against");
-  }
-
-  public List<FileDiff> differingFiles() {
-    return mapArrayElements(field("files"), FileDiff::new);
-  }
-
-  public long omittedFileCount() {
-    return field("more").asLong();
-  }
-
-  public boolean hasFilesThatCannotBeReplicated() {
-    return json().hasNonNull(WITHHELD);
-  }
+/**
+ * The response to {@code files diff}.
+ *
+ * @param against the member or the version with which the local files were compared; empty if no
+ *     version has been published
+ * @param more the number of differing files that are not listed
+ * @param withheld describes the local files that belong to the file set but cannot be replicated
+ */
+public record FilesDiffResponse(
+    int version,
+    String set,
+    String against,
+    String result,
+    long more,
+    @OmitIfDefault Optional<String> withheld,
+    List<FileDiff> files) {
 
   /**
-   * Returns a message about the local files that belong to the file set but cannot be replicated.
+   * One file that differs.
+   *
+   * @param what the attributes that differ, such as {@code content} or {@code mode}
+   * @param before the attributes in the baseline. They stay JSON, because a newer daemon may name
+   *     an unknown attribute in {@code what}.
+   * @param after the attributes on this host
    */
-  public String unreplicableFilesDescription() {
-    return stringField(WITHHELD);
-  }
+  public record FileDiff(
+      String path,
+      String change,
+      List<String> what,
+      JsonNode before,
+      JsonNode after,
+      @Inline ContentDiff content) {}
 
-  public static final class FileDiff extends JsonView {
+  /**
+   * The differing lines of a file, or the reason why they are hidden. Both are absent if the
+   * contents are equal.
+   */
+  public record ContentDiff(
+      @OmitIfDefault Optional<List<String>> lines, @OmitIfDefault String hidden) {
 
-    FileDiff(JsonNode json) {
-      super(json);
-    }
-
-    public String path() {
-      return stringField("path");
-    }
-
-    public String changeType() {
-      return stringField("change");
-    }
-
-    /** Returns the attributes that differ, such as {@code content}. */
-    public List<String> changedAttributes() {
-      return stringListField("what");
-    }
-
-    public List<String> diffLines() {
-      return stringListField("lines");
-    }
-
-    /** Returns why the content is not shown, or an empty string. */
-    public String reasonForHidingContent() {
-      return stringField("hidden", "");
-    }
-
-    /**
-     * Returns a file attribute's value on the old side of the diff, or a dash if there is none. The
-     * old side is either a published version of the file set or another member's copy.
-     */
-    public String oldValue(String attribute) {
-      return field("before").path(attribute).asText("-");
-    }
-
-    /** Returns a file attribute's value on this host, or a dash if there is none. */
-    public String newValue(String attribute) {
-      return field("after").path(attribute).asText("-");
+    public static ContentDiff hiddenBecause(String reason) {
+      return new ContentDiff(Optional.empty(), reason);
     }
   }
 }

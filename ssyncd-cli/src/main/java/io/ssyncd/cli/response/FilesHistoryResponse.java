@@ -1,20 +1,12 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
+import java.util.Optional;
 
 /** The response to {@code files history}. */
-public final class FilesHistoryResponse extends JsonView {
-
-  public FilesHistoryResponse(JsonNode json) {
-    super(json);
-  }
-
-  public long currentVersionNumber() {
-    return field("current").asLong();
-  }
-
-  public List<FileSetVersionView> versions() {
-    return mapArrayElements(field("versions"), FileSetVersionView::new);
-  }
-}
+public record FilesHistoryResponse(
+    int version,
+    String set,
+    String path,
+    Optional<Long> current,
+    List<FileSetVersionView> versions) {}

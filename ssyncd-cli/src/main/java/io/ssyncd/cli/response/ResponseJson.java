@@ -91,6 +91,8 @@ public final class ResponseJson {
       return NODES.numberNode(number.longValue());
     } else if (value instanceof Double number) {
       return NODES.numberNode(number.doubleValue());
+    } else if (value instanceof JsonNode json) {
+      return json;
     } else if (value instanceof Optional<?> optional) {
       return writeValue(optional.orElse(null));
     } else if (value instanceof List<?> list) {
@@ -166,6 +168,8 @@ public final class ResponseJson {
       return json.asLong();
     } else if (raw == double.class || raw == Double.class) {
       return json.asDouble();
+    } else if (raw == JsonNode.class) {
+      return json;
     } else if (raw == Optional.class) {
       return json.isNull() || json.isMissingNode()
           ? Optional.empty()

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
 import io.ssyncd.cli.response.DirectoryStatusResponse.DirectorySummary;
+import io.ssyncd.cli.response.FilesStatusResponse.FileSetSummary;
 import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -63,7 +64,7 @@ public final class StatusResponse extends ClusterView {
   }
 
   public List<FileSetSummary> fileSetSummaries() {
-    return mapArrayElements(field("files"), FileSetSummary::new);
+    return mapArrayElements(field("files"), each -> ResponseJson.read(each, FileSetSummary.class));
   }
 
   /** Returns the state of each probe on each balancer; empty if no member reports a probe. */
@@ -252,30 +253,6 @@ public final class StatusResponse extends ClusterView {
 
     public long lagInLogEntries() {
       return field("lagEntries").asLong();
-    }
-  }
-
-  /** A summary of one replicated file set, which says whether all members have the same files. */
-  public static final class FileSetSummary extends JsonView {
-
-    FileSetSummary(JsonNode json) {
-      super(json);
-    }
-
-    public String name() {
-      return stringField("name");
-    }
-
-    public boolean areFilesEqualOnAllMembers() {
-      return field("equal").asBoolean();
-    }
-
-    public boolean isUnpublished() {
-      return field("number").isNull();
-    }
-
-    public List<String> differingMembers() {
-      return stringListField("apart");
     }
   }
 }

@@ -57,6 +57,7 @@ final class FilesDiffCommand extends BaseCommand {
     memberOrVersion.ifPresent(other -> request.put("of", other));
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "comparing"),
-        json -> FilesDiffText.format(new FilesDiffResponse(json)));
+        FilesDiffResponse.class,
+        FilesDiffText::format);
   }
 }

@@ -39,6 +39,7 @@ final class FilesDismissCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("files-dismiss").put("set", set);
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "dismissing " + set),
-        json -> FileSetText.formatDismissResult(new FilesDismissResponse(json)));
+        FilesDismissResponse.class,
+        FileSetText::formatDismissResult);
   }
 }

@@ -42,6 +42,7 @@ final class FilesHistoryCommand extends BaseCommand {
     path.ifPresent(file -> request.put("path", file));
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "reading versions"),
-        json -> FileSetText.formatHistory(new FilesHistoryResponse(json)));
+        FilesHistoryResponse.class,
+        FileSetText::formatHistory);
   }
 }

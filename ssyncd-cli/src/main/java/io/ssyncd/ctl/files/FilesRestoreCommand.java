@@ -75,6 +75,7 @@ final class FilesRestoreCommand extends BaseCommand {
     version.ifPresent(number -> request.put("number", number));
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "restoring " + set),
-        json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
+        FilesPublishResponse.class,
+        FileSetText::formatPublishResult);
   }
 }

@@ -49,6 +49,8 @@ final class FilesStatusCommand extends BaseCommand {
     set.ifPresent(name -> request.put("set", name));
     DaemonResponse response = context.sendRequestAndShowProgress(request, "comparing");
     return context.printResponse(
-        response, json -> FileSetText.formatStatus(new FilesStatusResponse(json), Instant.now()));
+        response,
+        FilesStatusResponse.class,
+        result -> FileSetText.formatStatus(result, Instant.now()));
   }
 }

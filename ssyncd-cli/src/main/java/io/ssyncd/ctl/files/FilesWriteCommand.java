@@ -73,6 +73,7 @@ final class FilesWriteCommand extends BaseCommand {
     from.ifPresent(dir -> request.put("from", dir.toAbsolutePath().normalize().toString()));
     return context.printResponse(
         context.sendRequestAndShowProgress(request, "publishing " + set),
-        json -> FileSetText.formatPublishResult(new FilesPublishResponse(json)));
+        FilesPublishResponse.class,
+        FileSetText::formatPublishResult);
   }
 }

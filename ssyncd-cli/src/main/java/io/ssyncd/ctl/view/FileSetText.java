@@ -22,11 +22,11 @@ public final class FileSetText {
 
   public static String formatStatus(FilesStatusResponse status, Instant now) {
     StringBuilder out = new StringBuilder();
-    for (FileSetStatusView set : status.fileSets()) {
+    for (FileSetStatusView set : status.sets()) {
       out.append(out.length() == 0 ? "" : "\n");
       out.append(WordWrapper.wrap("", "  ", formatHeadline(set)));
-      if (set.hasVersionBeingRolledOut()) {
-        FileSetVersionView pending = set.versionBeingRolledOut();
+      if (set.coming().isPresent()) {
+        FileSetVersionView pending = set.coming().get();
         out.append(
             WordWrapper.wrap(
                 "  in progress: ",
@@ -37,12 +37,12 @@ public final class FileSetText {
       }
       out.append('\n').append(memberTable(set, now));
       for (MemberFileSetView member : set.members()) {
-        if (!member.problem().isEmpty()) {
+        if (!member.text().isEmpty()) {
           out.append(
               WordWrapper.wrap(
-                  "! " + ColumnFormatter.abbreviateName(member.memberName()) + ": ",
+                  "! " + ColumnFormatter.abbreviateName(member.name()) + ": ",
                   "  ",
-                  member.problem()));
+                  member.text()));
         }
       }
     }
@@ -50,29 +50,29 @@ public final class FileSetText {
   }
 
   private static boolean isLive(FileSetVersionView version) {
-    return version.rolloutState().equals("live");
+    return version.state().equals("live");
   }
 
   private static String formatHeadline(FileSetStatusView fileSet) {
-    String name = fileSet.name() + ", " + fileSet.directoryPath() + ": ";
-    if (!fileSet.hasCurrentVersion()) {
+    String name = fileSet.name() + ", " + fileSet.path() + ": ";
+    if (fileSet.current().isEmpty()) {
       return name
           + "NO VERSION YET. On the member that has the correct files, run ssyncdctl files write "
           + fileSet.name();
     }
     return name
-        + (fileSet.areFilesEqualOnAllMembers() ? "all equal" : "NOT EQUAL")
+        + (fileSet.equal() ? "all equal" : "NOT EQUAL")
         + ", version "
-        + formatVersion(fileSet.currentVersion());
+        + formatVersion(fileSet.current().get());
   }
 
   private static String formatVersion(FileSetVersionView version) {
-    String note = version.operatorComment();
-    return version.versionNumber()
+    String note = version.note();
+    return version.number()
         + " from "
         + version.author()
         + " at "
-        + TimeText.formatTimestamp(version.publishedAt())
+        + TimeText.formatTimestamp(version.at())
         + (note.isEmpty() ? "" : " (" + note + ")");
   }
 
@@ -87,24 +87,24 @@ public final class FileSetText {
     for (MemberFileSetView member : fileSet.members()) {
       boolean reachable = member.reachable();
       grid.addRow(
-          member.memberName(),
-          !reachable ? "unknown" : member.matchesCurrentVersion() ? "yes" : "NO",
-          member.versionNumber() == 0 ? "-" : Long.toString(member.versionNumber()),
-          member.digestOfLocalFiles().replaceFirst("^(.{12}).*", "$1"),
-          TimeText.formatAgo(member.lastScannedAt(), now));
+          member.name(),
+          !reachable ? "unknown" : member.equal() ? "yes" : "NO",
+          member.number() == 0 ? "-" : Long.toString(member.number()),
+          member.digest().orElse("-").replaceFirst("^(.{12}).*", "$1"),
+          TimeText.formatAgo(member.readAt().orElse(""), now));
     }
     return grid;
   }
 
   /** Formats the result of {@code ssyncdctl files write} or {@code files restore}. */
   public static String formatPublishResult(FilesPublishResponse result) {
-    String version = "version " + result.versionNumber() + " of " + result.fileSetName();
-    String reason = result.failureReason();
+    String version = "version " + result.published().number() + " of " + result.set();
+    String reason = result.published().why().orElse("");
     String because = reason.isEmpty() ? "" : ": " + reason.replaceFirst("\\.$", "");
     return WordWrapper.wrap(
         "",
         "  ",
-        switch (result.publishOutcome()) {
+        switch (result.result()) {
           case "live" -> "Published: " + version + " is in use on all reachable members.";
           case "unchanged" ->
               "No changes: the files are equal to " + version + ", which is already in use.";
@@ -114,7 +114,7 @@ public final class FileSetText {
           case "back" ->
               "ROLLED BACK"
                   + because
-                  + (result.previousVersionNumber() == 0
+                  + (result.published().base() == 0
                       ? ". No earlier version exists, so the new files stay in place. Each other"
                           + " member has saved its previous files in .ssyncd/aside."
                       : ". The members return to the previous version; check with ssyncdctl files"
@@ -125,38 +125,37 @@ public final class FileSetText {
 
   public static String formatDismissResult(FilesDismissResponse result) {
     StringBuilder out = new StringBuilder();
-    for (MemberDismissResult member : result.memberResults()) {
-      int count = member.reportedConflictCopyCount();
-      String copies = member.memberName() + ": " + count + (count == 1 ? " copy" : " copies");
+    for (MemberDismissResult member : result.members()) {
+      int count = member.copies();
+      String copies = member.name() + ": " + count + (count == 1 ? " copy" : " copies");
       out.append(
           WordWrapper.wrap(
               "",
               "  ",
-              member.hasError()
-                  ? copies + " NOT dismissed: " + member.error()
+              member.error().isPresent()
+                  ? copies + " NOT dismissed: " + member.error().get()
                   : copies
                       + " dismissed; the files stay in .ssyncd/aside until ssyncd deletes them as"
                       + " the oldest copies"));
     }
     return out.isEmpty()
-        ? WordWrapper.wrap(
-            "", "  ", "No member reports conflict copies of " + result.fileSetName() + ".")
+        ? WordWrapper.wrap("", "  ", "No member reports conflict copies of " + result.set() + ".")
         : out.toString();
   }
 
   public static String formatHistory(FilesHistoryResponse history) {
-    long current = history.currentVersionNumber();
+    long current = history.current().orElse(0L);
     StringBuilder out = new StringBuilder();
     int rows = 0;
     for (FileSetVersionView version : history.versions()) {
       if (rows++ < MAX_ROWS) {
-        String note = version.operatorComment();
-        String reason = version.refusalOrRollbackReason();
+        String note = version.note();
+        String reason = version.why().orElse("");
         out.append(
             WordWrapper.wrap(
-                ColumnFormatter.alignRight(version.versionNumberAsText(), 10)
+                ColumnFormatter.alignRight(Long.toString(version.number()), 10)
                     + "  "
-                    + TimeText.formatTimestamp(version.publishedAt())
+                    + TimeText.formatTimestamp(version.at())
                     + "  "
                     + ColumnFormatter.alignLeft(version.author(), 12)
                     + " ",
@@ -175,14 +174,14 @@ public final class FileSetText {
   }
 
   private static String formatVersionState(FileSetVersionView version, long currentVersionNumber) {
-    if (version.versionNumber() == currentVersionNumber) {
+    if (version.number() == currentVersionNumber) {
       return "LIVE";
     }
-    return switch (version.rolloutState()) {
+    return switch (version.state()) {
       case "staged" -> "being checked";
       case "live" -> "being reloaded";
       case "back" -> "rolled back";
-      case "dropped" -> version.refusalOrRollbackReason().isEmpty() ? "dry run" : "refused";
+      case "dropped" -> version.why().orElse("").isEmpty() ? "dry run" : "refused";
       default -> "was live";
     };
   }

@@ -15,7 +15,7 @@ public final class FilesDiffText {
   private FilesDiffText() {}
 
   public static String format(FilesDiffResponse diff) {
-    if (!diff.hasFilesThatCannotBeReplicated()) {
+    if (diff.withheld().isEmpty()) {
       return formatDiffsOfChangedFiles(diff);
     }
     String withheld =
@@ -23,15 +23,13 @@ public final class FilesDiffText {
             "",
             "  ",
             "These files were not compared, because this host cannot replicate them: "
-                + diff.unreplicableFilesDescription());
-    return diff.differingFiles().isEmpty()
-        ? withheld
-        : formatDiffsOfChangedFiles(diff) + "\n" + withheld;
+                + diff.withheld().get());
+    return diff.files().isEmpty() ? withheld : formatDiffsOfChangedFiles(diff) + "\n" + withheld;
   }
 
   private static String formatDiffsOfChangedFiles(FilesDiffResponse diff) {
-    String baseline = diff.comparisonBaseline();
-    if (diff.differingFiles().isEmpty()) {
+    String baseline = diff.against();
+    if (diff.files().isEmpty()) {
       return "No differences"
           + (baseline.isEmpty() ? "" : " from " + formatBaseline(baseline))
           + ".\n";
@@ -40,15 +38,15 @@ public final class FilesDiffText {
     out.append("- ")
         .append(baseline.isEmpty() ? "(no version has been published)" : formatBaseline(baseline));
     out.append("\n+ this host\n");
-    for (FileDiff file : diff.differingFiles()) {
+    for (FileDiff file : diff.files()) {
       out.append('\n').append(WordWrapper.wrap("", "  ", formatFileHeadline(file)));
-      for (String line : file.diffLines()) {
+      for (String line : file.content().lines().orElse(List.of())) {
         // Diff lines are neither wrapped nor truncated, so that they can be copied.
         out.append(TerminalEscaper.escape(line.replace("\t", "    "))).append('\n');
       }
     }
-    if (diff.omittedFileCount() > 0) {
-      out.append("\nand ").append(diff.omittedFileCount()).append(" more files\n");
+    if (diff.more() > 0) {
+      out.append("\nand ").append(diff.more()).append(" more files\n");
     }
     return out.toString();
   }
@@ -59,14 +57,18 @@ public final class FilesDiffText {
 
   private static String formatFileHeadline(FileDiff file) {
     List<String> changes = new ArrayList<>();
-    for (String field : file.changedAttributes()) {
+    for (String field : file.what()) {
       changes.add(
           field.equals("content")
               ? field
-              : field + " " + file.oldValue(field) + " -> " + file.newValue(field));
+              : field
+                  + " "
+                  + file.before().path(field).asText("-")
+                  + " -> "
+                  + file.after().path(field).asText("-"));
     }
     String hidden =
-        switch (file.reasonForHidingContent()) {
+        switch (file.content().hidden()) {
           case "" -> "";
           case "private" -> "; private file, content hidden (use --reveal as root)";
           case "binary" -> "; binary file";
@@ -77,7 +79,7 @@ public final class FilesDiffText {
         };
     return file.path()
         + ": "
-        + file.changeType()
+        + file.change()
         + (changes.isEmpty() ? "" : ": " + String.join(", ", changes))
         + hidden;
   }

@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.files;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesDismissResponse;
+import io.ssyncd.cli.response.FilesDismissResponse.MemberDismissResult;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -12,6 +12,7 @@ import io.ssyncd.files.FileSets;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * Handles {@code files-dismiss}, which marks conflict copies as resolved. A conflict copy is a
@@ -42,16 +43,15 @@ public final class DismissFileConflictsHandler implements ControlHandler {
       reply.sendError(ExitCode.REFUSED, String.valueOf(e.getMessage()));
       return;
     }
-    ObjectNode document = JsonNodeFactory.instance.objectNode().put("set", set);
-    ArrayNode members = document.putArray("members");
-    for (ConflictDismissalResult each : results) {
-      members
-          .addObject()
-          .put("name", each.member())
-          .put("copies", each.conflictCopyCount())
-          .put("error", each.error());
-    }
+    List<MemberDismissResult> members =
+        results.stream()
+            .map(
+                each ->
+                    new MemberDismissResult(
+                        each.member(), each.conflictCopyCount(), Optional.ofNullable(each.error())))
+            .toList();
     boolean complete = results.stream().allMatch(each -> each.error() == null);
-    reply.sendResult(complete ? ExitCode.OK : ExitCode.TRY_AGAIN, document);
+    reply.sendResult(
+        complete ? ExitCode.OK : ExitCode.TRY_AGAIN, new FilesDismissResponse(set, members));
   }
 }

@@ -1,7 +1,8 @@
 package io.ssyncd.daemon.files;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesDiffResponse.ContentDiff;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.daemon.control.api.UntrustedText;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSets;
 import io.ssyncd.files.Hash;
@@ -15,7 +16,9 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -58,48 +61,45 @@ final class FileContentDiff {
   }
 
   /**
-   * Adds a line diff to the file's JSON object. If the file is private or a size limit is exceeded,
-   * adds the reason for omitting the diff instead. Adds nothing if the contents are equal.
+   * Returns a file's line diff. If the file is private or a size limit is exceeded, returns the
+   * reason for omitting the diff instead. Returns neither if the contents are equal.
    */
-  void addLineDiffIfAllowed(ObjectNode file, TreeDiff.Change change) {
+  ContentDiff diffIfAllowed(TreeDiff.Change change) {
     TreeEntry old = regularFileOrNull(change.before());
     TreeEntry now = regularFileOrNull(change.after());
     if (Objects.equals(contentHashOrNull(old), contentHashOrNull(now))) {
-      return;
+      return ResponseJson.empty(ContentDiff.class);
     }
     if (isUnreadableByClient(old, before) || isUnreadableByClient(now, live)) {
-      file.put("hidden", "private");
+      return ContentDiff.hiddenBecause("private");
     } else if (sizeOrZero(old) > MAX_FILE_BYTES || sizeOrZero(now) > MAX_FILE_BYTES) {
-      file.put("hidden", "large");
+      return ContentDiff.hiddenBecause("large");
     } else if (chars >= MAX_TOTAL_CHARS) {
-      file.put("hidden", "enough");
-    } else {
-      addLineDiff(file, old, now);
+      return ContentDiff.hiddenBecause("enough");
     }
+    return diffLines(change.path(), old, now);
   }
 
-  private void addLineDiff(
-      ObjectNode file, @Nullable TreeEntry oldEntry, @Nullable TreeEntry newEntry) {
+  private ContentDiff diffLines(
+      String path, @Nullable TreeEntry oldEntry, @Nullable TreeEntry newEntry) {
     try {
       String one = decodeText(oldEntry == null ? new byte[0] : readStoredCopyByHash(oldEntry));
       String other =
           decodeText(newEntry == null ? new byte[0] : readLocalFileOrStoredCopy(newEntry));
-      ArrayNode list = file.putArray("lines");
-      for (String line : LineDiff.diff(one, other)) {
-        list.add(line);
-        chars += line.length();
-      }
+      List<String> lines = LineDiff.diff(one, other);
+      chars += lines.stream().mapToInt(String::length).sum();
+      return new ContentDiff(Optional.of(lines), "");
     } catch (CharacterCodingException e) {
-      file.put("hidden", "binary");
+      return ContentDiff.hiddenBecause("binary");
     } catch (IOException e) {
       // This host cannot read one side of the diff. Typically that side is an unpublished edit,
       // which exists only on another member.
       log.debug(
           "File set {}: cannot read the contents of {} for ssyncdctl files diff.",
           set.name(),
-          file.path("path"),
+          UntrustedText.quote(path),
           e);
-      file.put("hidden", "elsewhere");
+      return ContentDiff.hiddenBecause("elsewhere");
     }
   }
 

@@ -2,6 +2,8 @@ package io.ssyncd.daemon.files;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.cli.response.FilesStatusResponse.FileSetSummary;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.FileSetMetricsCollector;
@@ -71,7 +73,7 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
 
   @Override
   public JsonNode statusJson() {
-    return FileSetJson.nonSensitiveSummaryJson(sets.status());
+    return ResponseJson.writeValue(sets.status().stream().map(FileSetSummary::of).toList());
   }
 
   /**

@@ -1,8 +1,10 @@
 package io.ssyncd.daemon.files;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesDiffResponse;
+import io.ssyncd.cli.response.FilesDiffResponse.FileDiff;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -17,8 +19,10 @@ import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.log.LogUnavailableException;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -77,28 +81,29 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
     // ("live") still describes them as they were last replicated.
     List<UnpublishablePath> withheld = sets.unpublishablePaths().getOrDefault(name, List.of());
     boolean equal = changes.isEmpty() && withheld.isEmpty();
-    ObjectNode result =
-        JsonNodeFactory.instance
-            .objectNode()
-            .put("version", 1)
-            .put("set", name)
-            .put("against", baseline)
-            .put("result", equal ? "equal" : "differs")
-            .put("more", Math.max(0, changes.size() - MAX_FILES));
-    if (!withheld.isEmpty()) {
-      result.put("withheld", UnpublishablePath.describe(withheld));
-    }
-    ArrayNode files = result.putArray("files");
+    List<FileDiff> files = new ArrayList<>();
     for (TreeDiff.Change change : changes.subList(0, Math.min(MAX_FILES, changes.size()))) {
-      ObjectNode file =
-          files.addObject().put("path", change.path()).put("change", change.changeType());
-      ArrayNode what = file.putArray("what");
-      change.changedAttributes().forEach(what::add);
-      file.set("before", entryJson(change.before()));
-      file.set("after", entryJson(change.after()));
-      lines.addLineDiffIfAllowed(file, change);
+      files.add(
+          new FileDiff(
+              change.path(),
+              change.changeType(),
+              change.changedAttributes(),
+              entryJson(change.before()),
+              entryJson(change.after()),
+              lines.diffIfAllowed(change)));
     }
-    reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, result);
+    reply.sendResult(
+        equal ? ExitCode.OK : ExitCode.REFUSED,
+        new FilesDiffResponse(
+            1,
+            name,
+            baseline,
+            equal ? "equal" : "differs",
+            changes.size() - files.size(),
+            withheld.isEmpty()
+                ? Optional.empty()
+                : Optional.of(UnpublishablePath.describe(withheld)),
+            files));
   }
 
   /**
@@ -120,9 +125,9 @@ final class FileSetDiffHandler extends SingleFileSetHandler {
         reply);
   }
 
-  private static @Nullable ObjectNode entryJson(@Nullable TreeEntry entry) {
+  private static JsonNode entryJson(@Nullable TreeEntry entry) {
     return entry == null
-        ? null
+        ? JsonNodeFactory.instance.nullNode()
         : JsonNodeFactory.instance
             .objectNode()
             .put("type", entry.type().name().toLowerCase(Locale.ROOT))

@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.files;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FileSetVersionView;
+import io.ssyncd.cli.response.FilesHistoryResponse;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.files.FileSetRefusedException;
@@ -36,12 +36,13 @@ final class FileSetHistoryHandler extends SingleFileSetHandler {
     if (!path.isEmpty()) {
       versions = findVersionsInWhichFileChanged(name, path, versions, reply);
     }
-    ObjectNode result =
-        JsonNodeFactory.instance.objectNode().put("version", 1).put("set", name).put("path", path);
-    FileSetVersion current = set.current();
-    result.put("current", current == null ? null : current.number());
-    ArrayNode list = result.putArray("versions");
-    versions.forEach(version -> list.add(FileSetJson.versionJson(version)));
+    FilesHistoryResponse result =
+        new FilesHistoryResponse(
+            1,
+            name,
+            path,
+            Optional.ofNullable(set.current()).map(FileSetVersion::number),
+            versions.stream().map(FileSetVersionView::of).toList());
     reply.sendResult(
         versions.isEmpty() && !path.isEmpty() ? ExitCode.NOT_FOUND : ExitCode.OK, result);
   }

@@ -1,6 +1,8 @@
 package io.ssyncd.daemon.files;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FileSetVersionView;
+import io.ssyncd.cli.response.FilesPublishResponse;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -125,7 +127,7 @@ final class FileSetPublishHandlers {
                 reply);
         reply.sendResult(
             ExitCode.OK,
-            FileSetJson.versionDocument(written).put("set", name).put("result", "last-known"));
+            new FilesPublishResponse(1, FileSetVersionView.of(written), name, "last-known"));
         return;
       }
       long version = request.path("number").asLong();
@@ -159,7 +161,7 @@ final class FileSetPublishHandlers {
     boolean succeeded = !result.equals("dropped") && !result.equals("back");
     reply.sendResult(
         succeeded ? ExitCode.OK : ExitCode.REFUSED,
-        FileSetJson.versionDocument(outcome).put("set", name).put("result", result));
+        new FilesPublishResponse(1, FileSetVersionView.of(outcome), name, result));
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.files;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FilesStatusResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -56,7 +57,8 @@ public final class FileSetStatusHandler implements ControlHandler {
         return;
       }
     }
-    boolean equal = wanted.stream().allMatch(FileSetJson::isInSyncOnAllMembers);
-    reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, FileSetJson.statusDocument(wanted));
+    FilesStatusResponse response = FilesStatusResponse.of(wanted);
+    boolean equal = response.sets().stream().allMatch(FilesStatusResponse.FileSetStatusView::equal);
+    reply.sendResult(equal ? ExitCode.OK : ExitCode.REFUSED, response);
   }
 }

@@ -7,6 +7,7 @@ import io.ssyncd.cli.response.FilesDiffResponse;
 import io.ssyncd.cli.response.FilesHistoryResponse;
 import io.ssyncd.cli.response.FilesPublishResponse;
 import io.ssyncd.cli.response.FilesStatusResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
 import java.time.Instant;
@@ -60,7 +61,7 @@ class FileSetTextTest {
                 + member("lb3", FilesState.UNREACHABLE, "")
                 + "]}]}");
 
-    assertThat(FileSetText.formatStatus(new FilesStatusResponse(status), NOW))
+    assertThat(FileSetText.formatStatus(ResponseJson.read(status, FilesStatusResponse.class), NOW))
         .isEqualTo(
             """
             haproxy, /etc/haproxy: NOT EQUAL, version 1042 from lb1 at 2026-01-01T00:00:00Z
@@ -81,7 +82,8 @@ class FileSetTextTest {
             "{'sets': [{'name': 'web', 'path': '/srv/web', 'equal': false, 'current': null,"
                 + " 'coming': null, 'members': []}]}");
     assertThat(
-            FileSetText.formatStatus(new FilesStatusResponse(status), NOW).replaceAll("\\s+", " "))
+            FileSetText.formatStatus(ResponseJson.read(status, FilesStatusResponse.class), NOW)
+                .replaceAll("\\s+", " "))
         .contains("NO VERSION YET", "ssyncdctl files write web");
   }
 
@@ -121,7 +123,8 @@ class FileSetTextTest {
                 + "', 'why': "
                 + (why == null ? "null" : "'" + why + "'")
                 + "}");
-    return FileSetText.formatPublishResult(new FilesPublishResponse(end)).replaceAll("\\s+", " ");
+    return FileSetText.formatPublishResult(ResponseJson.read(end, FilesPublishResponse.class))
+        .replaceAll("\\s+", " ");
   }
 
   @Test
@@ -135,7 +138,7 @@ class FileSetTextTest {
             "{'current': 1042, 'versions': [{"
                 + String.join("}, {", refused, tried, VERSION)
                 + "}]}");
-    assertThat(FileSetText.formatHistory(new FilesHistoryResponse(history)))
+    assertThat(FileSetText.formatHistory(ResponseJson.read(history, FilesHistoryResponse.class)))
         .isEqualTo(
             """
                   1050  2026-01-01T00:01:00Z  lb2          refused: lb1: no backend x
@@ -153,7 +156,7 @@ class FileSetTextTest {
                 + " 'after': {'mode': '0640'}, 'lines': ['@@ line 7', '-a\\u001b[2J', '+\\tb']},"
                 + " {'path': 'certs/shop.pem', 'change': 'changed', 'what': ['content'],"
                 + " 'before': {}, 'after': {}, 'hidden': 'private'}]}");
-    assertThat(FilesDiffText.format(new FilesDiffResponse(diff)))
+    assertThat(FilesDiffText.format(ResponseJson.read(diff, FilesDiffResponse.class)))
         .isEqualTo(
             """
             - version 1042
@@ -167,7 +170,10 @@ class FileSetTextTest {
             certs/shop.pem: changed: content; private file, content hidden (use --reveal as
               root)
             """);
-    assertThat(FilesDiffText.format(new FilesDiffResponse(json("{'against': 'lb2', 'files': []}"))))
+    assertThat(
+            FilesDiffText.format(
+                ResponseJson.read(
+                    json("{'against': 'lb2', 'files': []}"), FilesDiffResponse.class)))
         .isEqualTo("No differences from lb2.\n");
   }
 }
