@@ -18,7 +18,7 @@ public final class BalancerSummary {
     List<MemberView> serving = status.members().stream().filter(MemberView::isServing).toList();
     List<String> unknown =
         status.members().stream()
-            .filter(member -> !member.isWitness() && !member.reachable())
+            .filter(member -> !member.witness() && !member.reachable())
             .map(member -> formatName.apply(member.name()))
             .toList();
     StringBuilder text =
@@ -32,9 +32,9 @@ public final class BalancerSummary {
     if (!unknown.isEmpty()) {
       text.append("; unknown: ").append(StatusSummary.joinNames(unknown));
     }
-    if (status.hasQuorum()) {
+    if (status.quorum()) {
       serving.stream()
-          .mapToLong(each -> each.balancerLagMs().orElse(0))
+          .mapToLong(each -> each.balancer().orElseThrow().lagMs())
           .max()
           .ifPresent(ms -> text.append("; lag ").append(formatLag(ms)));
     }
@@ -42,12 +42,12 @@ public final class BalancerSummary {
   }
 
   public static long countBalancers(ClusterView status) {
-    return status.members().stream().filter(member -> !member.isWitness()).count();
+    return status.members().stream().filter(member -> !member.witness()).count();
   }
 
   /** HAProxy may serve while its daemon is unreachable, so that state is unknown. */
   public static String describeClients(MemberView member) {
-    if (member.isWitness()) {
+    if (member.witness()) {
       return "-";
     }
     if (!member.isActiveActive()) {
@@ -58,8 +58,8 @@ public final class BalancerSummary {
 
   /** Without a quorum nothing is committed, so even an idle balancer is not up to date. */
   public static String describeLag(ClusterView status, MemberView member) {
-    return status.hasQuorum() && member.balancerLagMs().isPresent()
-        ? formatLag(member.balancerLagMs().getAsLong())
+    return status.quorum() && member.balancer().isPresent()
+        ? formatLag(member.balancer().get().lagMs())
         : "-";
   }
 

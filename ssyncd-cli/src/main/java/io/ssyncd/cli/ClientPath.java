@@ -2,6 +2,7 @@ package io.ssyncd.cli;
 
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.ProbeView;
+import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ProbeWarning;
 import java.util.List;
@@ -20,7 +21,10 @@ public record ClientPath(String state, String text) {
   private static final Set<String> FAILED = Set.of("failing", "not-ready");
 
   public static ClientPath of(StatusResponse status) {
-    List<ProbeView> all = status.probes();
+    return of(status.probes(), status.warnings().stream().map(WarningView::toWarning).toList());
+  }
+
+  public static ClientPath of(List<ProbeView> all, List<Warning> warnings) {
     if (all.stream().anyMatch(ClientPath::fails)) {
       return new ClientPath("failing", describeFailures(all));
     }
@@ -31,7 +35,7 @@ public record ClientPath(String state, String text) {
               + (all.isEmpty() ? "no probes are configured." : "no probe is passing."));
     }
     List<String> unchecked = names(all, probe -> !probe.isPassing(), ProbeView::member);
-    List<String> gaps = findGaps(status.warnings().stream().map(each -> each.toWarning()).toList());
+    List<String> gaps = findGaps(warnings);
     if (unchecked.isEmpty() && !gaps.isEmpty()) {
       return new ClientPath("partly-checked", describeGaps(gaps));
     }

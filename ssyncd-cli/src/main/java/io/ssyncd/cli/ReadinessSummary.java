@@ -10,8 +10,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * Summarises the members' failover readiness from a {@code status} JSON document as text for
- * operators.
+ * Summarises the members' failover readiness from a {@code status} response as text for operators.
  */
 public final class ReadinessSummary {
 
@@ -22,20 +21,20 @@ public final class ReadinessSummary {
    * daemon of ssyncd 1.0.0 does not report this.
    */
   public static boolean statusIncludesReadiness(ClusterView status) {
-    return status.members().stream().anyMatch(MemberView::hasReadinessReport);
+    return status.members().stream().anyMatch(member -> member.readiness().isPresent());
   }
 
   public static String formatFailoverReadiness(MemberView member) {
     if (!member.reachable()) {
       return "UNREACHABLE";
     }
-    if (member.isWitness()) {
+    if (member.witness()) {
       return "votes only";
     }
     if (isInMaintenance(member)) {
       return "maintenance";
     }
-    return switch (member.readinessReport().overallReadiness()) {
+    return switch (member.readiness().map(ReadinessView::state).orElse("")) {
       case "ready" -> "ready";
       case "catching-up" -> "catching up";
       case "" -> "unknown";
@@ -44,8 +43,8 @@ public final class ReadinessSummary {
   }
 
   public static boolean isInMaintenance(MemberView member) {
-    return member.readinessReport().readinessPerComponent().stream()
-        .anyMatch(subject -> subject.componentName().equals(MemberReadiness.MAINTENANCE));
+    return member.readinessPerComponent().stream()
+        .anyMatch(subject -> subject.subject().equals(MemberReadiness.MAINTENANCE));
   }
 
   /**
@@ -54,8 +53,8 @@ public final class ReadinessSummary {
    */
   public static Optional<ComponentReadiness> worstReadinessProblem(MemberView member) {
     ComponentReadiness worst = null;
-    for (ComponentReadiness subject : member.readinessReport().readinessPerComponent()) {
-      if (!subject.isProblemDueToDeliberateSetting()
+    for (ComponentReadiness subject : member.readinessPerComponent()) {
+      if (!subject.deliberate()
           && failoverImpactSeverity(subject)
               > (worst == null ? 0 : failoverImpactSeverity(worst))) {
         worst = subject;
@@ -70,7 +69,7 @@ public final class ReadinessSummary {
    * a delay.
    */
   private static int failoverImpactSeverity(ComponentReadiness component) {
-    return switch (component.failoverImpact()) {
+    return switch (component.impact()) {
       case "none" -> 0;
       case "delay" -> 1;
       case "not-replicated" -> 3;
@@ -91,19 +90,18 @@ public final class ReadinessSummary {
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();
     for (MemberView member : status.members()) {
-      ReadinessView readiness = member.readinessReport();
-      boolean older = !readiness.wasReportedByMember();
-      for (ComponentReadiness subject : readiness.readinessPerComponent()) {
-        if (older || subject.isProblemDueToDeliberateSetting()) {
+      boolean older = !member.readiness().flatMap(ReadinessView::reported).orElse(true);
+      for (ComponentReadiness subject : member.readinessPerComponent()) {
+        if (older || subject.deliberate()) {
           lines.add(
               "A failover to "
                   + member.name()
                   + " would "
                   + describeImpact(subject)
                   + " ("
-                  + subject.componentName()
+                  + subject.subject()
                   + "): "
-                  + subject.problemDescription()
+                  + subject.reason()
                   + ".");
         }
       }
@@ -116,10 +114,10 @@ public final class ReadinessSummary {
    * "A failover would ...", for example with "be delayed".
    */
   public static String describeImpact(ComponentReadiness component) {
-    String name = component.componentName();
+    String name = component.subject();
     boolean stored =
         name.startsWith("files") || name.startsWith("dataset") || name.startsWith("directory");
-    return switch (component.failoverImpact()) {
+    return switch (component.impact()) {
       case "delay" -> "be delayed";
       case "outage" -> "make client requests fail";
       case "not-replicated" -> "stop replication, although clients would still be served";

@@ -16,7 +16,7 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
 /**
- * Builds the summary lines at the top of the {@code ssyncdctl status} output from the daemon's JSON
+ * Builds the summary lines at the top of the {@code ssyncdctl status} output from the daemon's
  * response. Methods that print member names take a function that formats each name.
  */
 public final class StatusSummary {
@@ -41,11 +41,7 @@ public final class StatusSummary {
       return "NONE";
     }
     String state =
-        members(status)
-            .filter(status::isLeader)
-            .map(MemberView::lifecycleState)
-            .findFirst()
-            .orElse("");
+        members(status).filter(status::isLeader).findFirst().flatMap(MemberView::state).orElse("");
     return formatName.apply(leader.get())
         + switch (state) {
           case "INGESTING" ->
@@ -66,7 +62,7 @@ public final class StatusSummary {
     if (all == 0) {
       return NOT_IN_CLUSTER;
     }
-    if (status.areAllMembersInSync()) {
+    if (status.inSync()) {
       return all == 1 ? "this is the only member" : "all " + all + " members are in sync";
     }
     List<String> unreachable = new ArrayList<>();
@@ -76,7 +72,7 @@ public final class StatusSummary {
             member -> {
               if (!member.reachable()) {
                 unreachable.add(formatName.apply(member.name()));
-              } else if (member.lagInLogEntries().orElse(1) > 0) {
+              } else if (member.lagEntries().orElse(1L) > 0) {
                 behind.add(formatName.apply(member.name()));
               }
             });
@@ -86,7 +82,7 @@ public final class StatusSummary {
     if (!unreachable.isEmpty()) {
       return "NOT IN SYNC: cannot reach " + joinNames(unreachable);
     }
-    if (!status.hasQuorum()) {
+    if (!status.quorum()) {
       return "NOT IN SYNC: no change can be committed without a quorum";
     }
     return behind.isEmpty()
@@ -106,7 +102,7 @@ public final class StatusSummary {
             + " voters reachable, "
             + quorumSize(status)
             + " needed";
-    if (!status.hasQuorum()) {
+    if (!status.quorum()) {
       return "LOST: " + count + (enoughVotersAreReachable(status) ? ", but no working leader" : "");
     }
     long inMaintenance = countMembersInMaintenance(status);
@@ -122,7 +118,7 @@ public final class StatusSummary {
    * balancer left to serve clients.
    */
   public static long countTolerableMemberFailures(ClusterView status) {
-    long serving = members(status).filter(m -> m.reachable() && !m.isWitness()).count();
+    long serving = members(status).filter(m -> m.reachable() && !m.witness()).count();
     return Math.min(
         countReachableVoters(status) - quorumSize(status),
         serving - countMembersInMaintenance(status) - 1);
@@ -182,7 +178,7 @@ public final class StatusSummary {
   public static String describeMembersAwaitingUpgrade(
       StatusResponse status, UnaryOperator<String> formatName) {
     List<String> awaited = new ArrayList<>();
-    status.membersAwaitingUpgrade().forEach(member -> awaited.add(formatName.apply(member)));
+    status.awaited().forEach(member -> awaited.add(formatName.apply(member)));
     return "waiting for "
         + joinNames(awaited)
         + "; do not change pound.cfg until all members run this release";

@@ -257,7 +257,7 @@ final class DaemonRunner {
             : new ControlDispatcher(
                 node,
                 this::requestStop,
-                optionalServices.statusSections(),
+                optionalServices::summaries,
                 optionalServices.extraTimeForLeadershipTransfer());
     dispatcher.register(legacy.handlersByName());
     dispatcher.register(optionalServices.controlHandlers());
@@ -303,7 +303,7 @@ final class DaemonRunner {
     }
     try {
       InetSocketAddress listen = settings.metrics().get();
-      StatusPageData overview = new StatusPageData(node, optionalServices.statusSections());
+      StatusPageData overview = new StatusPageData(node, optionalServices::summaries);
       List<MultiCollector> collectors = new ArrayList<>();
       collectors.add(new HookMetricsCollector(hooks::runCountsByEventAndResult));
       collectors.add(new StandbySyncMetricsCollector(node::followed));

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.data.DatasetServiceFactory;
@@ -17,7 +17,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 
 /**
  * Holds a member's optional services, such as file sets and datasets. Only configured services are
@@ -65,11 +64,12 @@ final class OptionalServices implements AutoCloseable {
     return handlers;
   }
 
-  /** Returns the extra sections that the services add to the status, keyed by JSON field name. */
-  Map<String, Supplier<JsonNode>> statusSections() {
-    Map<String, Supplier<JsonNode>> overviews = new TreeMap<>();
-    parts.forEach(part -> overviews.put(part.statusFieldName(), part::statusJson));
-    return overviews;
+  ServiceSummaries summaries() {
+    ServiceSummaries summaries = ServiceSummaries.NONE;
+    for (OptionalServiceControl part : parts) {
+      summaries = part.addSummary(summaries);
+    }
+    return summaries;
   }
 
   Duration extraTimeForLeadershipTransfer() {

@@ -2,6 +2,7 @@ package io.ssyncd.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
@@ -53,7 +54,7 @@ class OptionalServicesTest {
       try (HookRunner hooks = new HookRunner(settings.hooks(), "a", "prod");
           OptionalServices parts = new OptionalServices(settings, hooks)) {
         assertThat(parts.clusterServices()).isEmpty();
-        assertThat(parts.statusSections()).isEmpty();
+        assertThat(parts.summaries()).isEqualTo(ServiceSummaries.NONE);
         assertThat(parts.extraTimeForLeadershipTransfer()).isZero();
         assertThat(parts.controlHandlers())
             .containsKeys("data-status", "files-status", "directories-status");

@@ -1,163 +1,184 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ResponseJson.Inline;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.NodeStatus.BalancerStatus;
+import io.ssyncd.node.NodeStatus.MemberDetails;
+import io.ssyncd.node.NodeStatus.MemberStatus;
+import io.ssyncd.node.Readiness;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
-import java.util.OptionalDouble;
-import java.util.OptionalLong;
 
-/** A member of the cluster, as the responding daemon sees it. */
-public final class MemberView extends JsonView {
-  private static final String READINESS = "readiness";
+/**
+ * A member of the cluster, as the responding daemon sees it.
+ *
+ * @param clockOffsetMs how far the member's clock is ahead of the responding host's
+ * @param lastServed when the member last served clients successfully
+ * @param balancer present if the member is reachable and its HAProxy is active-active
+ * @param readiness empty if the member is unreachable, or if the daemon is of release 1.0.0
+ */
+public record MemberView(
+    String name,
+    String address,
+    boolean witness,
+    Optional<Boolean> voter,
+    Optional<String> role,
+    boolean reachable,
+    Optional<Long> appliedIndex,
+    Optional<Long> lagEntries,
+    Optional<Long> lagMs,
+    Optional<Double> clockOffsetMs,
+    Optional<Double> clockErrorMs,
+    Optional<String> state,
+    Optional<String> lastServed,
+    Optional<Balancer> balancer,
+    Optional<ReadinessView> readiness,
+    @Inline Optional<Details> details) {
 
-  public MemberView(JsonNode json) {
-    super(json);
+  public static List<MemberView> listOf(NodeStatus status) {
+    return status.members().stream().map(member -> of(member, Optional.empty())).toList();
   }
 
-  public String name() {
-    return stringField("name");
+  public static List<MemberView> listOf(NodeStatus status, List<MemberDetails> details) {
+    return status.members().stream()
+        .map(member -> of(member, Optional.of(Details.find(member.name(), details))))
+        .toList();
   }
 
-  public String address() {
-    return stringField("address");
+  private static MemberView of(MemberStatus member, Optional<Details> details) {
+    return new MemberView(
+        member.name(),
+        member.address(),
+        member.witness(),
+        Optional.of(member.voter()),
+        Optional.ofNullable(member.role()),
+        member.reachable(),
+        Optional.ofNullable(member.appliedIndex()),
+        Optional.ofNullable(member.lagEntries()),
+        Optional.ofNullable(member.lagMs()),
+        Optional.ofNullable(member.clockOffsetMs()),
+        Optional.ofNullable(member.clockErrorMs()),
+        Optional.ofNullable(member.state()).map(Enum::name),
+        Optional.ofNullable(member.lastServed()).map(Instant::toString),
+        Optional.ofNullable(member.balancer()).map(Balancer::of),
+        Optional.ofNullable(member.readiness()).map(ReadinessView::of),
+        details);
   }
 
-  public String raftRole() {
-    return stringField("role", "-");
-  }
-
-  public String lifecycleState() {
-    return stringField("state", "-");
-  }
-
-  public boolean reachable() {
-    return field("reachable").asBoolean();
-  }
-
-  public boolean isWitness() {
-    return field("witness").asBoolean();
-  }
-
-  /**
-   * Returns whether the member votes in elections, which it does not while it is joining. Returns
-   * true if the field is missing.
-   */
+  /** A member does not vote while it is joining. It is a voter if the daemon does not say. */
   public boolean isVoter() {
-    return field("voter").asBoolean(true);
+    return voter.orElse(true);
   }
 
   public boolean holdsVip() {
-    return field("holdsVip").asBoolean();
+    return details.isPresent() && details.get().holdsVip();
   }
 
-  public OptionalLong appliedIndex() {
-    return optionalLongField("appliedIndex");
-  }
-
-  public OptionalLong lagInLogEntries() {
-    return optionalLongField("lagEntries");
-  }
-
-  public OptionalLong lagMs() {
-    return optionalLongField("lagMs");
-  }
-
-  /** Returns the milliseconds since the responding daemon last had contact with this member. */
-  public OptionalLong millisSinceLastContact() {
-    return optionalLongField("lastContactMs");
-  }
-
-  /** Returns whether the member is reachable and its HAProxy is active-active. */
   public boolean isActiveActive() {
-    return field("balancer").isObject();
+    return balancer.isPresent();
   }
 
   /** Returns whether the member is an active-active balancer that should receive clients. */
   public boolean isServing() {
-    return field("balancer").path("serving").asBoolean();
+    return balancer.isPresent() && balancer.get().serving();
   }
 
-  public OptionalLong balancerLagMs() {
-    return isActiveActive()
-        ? OptionalLong.of(field("balancer").path("lagMs").asLong())
-        : OptionalLong.empty();
-  }
-
-  /** Returns when the member last served clients successfully, if there is a record. */
-  public Optional<Instant> lastServed() {
-    return Optional.ofNullable(field("lastServed").textValue()).map(Instant::parse);
+  public List<ComponentReadiness> readinessPerComponent() {
+    return readiness.isPresent() ? readiness.get().subjects() : List.of();
   }
 
   /**
-   * Returns whether the response includes the member's failover readiness. A daemon of release
-   * 1.0.0 does not report it.
+   * An active-active balancer.
+   *
+   * @param why why the balancer is withdrawn
    */
-  public boolean hasReadinessReport() {
-    return json().has(READINESS);
-  }
+  public record Balancer(boolean serving, Optional<String> why, long lagMs) {
 
-  public ReadinessView readinessReport() {
-    return new ReadinessView(field(READINESS));
-  }
-
-  /** Returns how far the member's clock is ahead of the responding host's. */
-  public OptionalDouble clockOffsetMs() {
-    JsonNode offset = field("clockOffsetMs");
-    return offset.isNumber() ? OptionalDouble.of(offset.asDouble()) : OptionalDouble.empty();
+    static Balancer of(BalancerStatus balancer) {
+      return new Balancer(
+          balancer.withdrawalReason() == null,
+          Optional.ofNullable(balancer.withdrawalReason()),
+          balancer.lagMs());
+    }
   }
 
   /**
-   * A member's report of whether it could take over after a failover without delay or data loss.
+   * Whether a member could take over after a failover without delay or data loss.
+   *
+   * @param reported false if the member's release is too old to report its own readiness
    */
-  public static final class ReadinessView extends JsonView {
+  public record ReadinessView(
+      String state, Optional<Boolean> reported, List<ComponentReadiness> subjects) {
 
-    ReadinessView(JsonNode json) {
-      super(json);
-    }
-
-    public String overallReadiness() {
-      return stringField("state");
-    }
-
-    /**
-     * Returns whether the member itself reported its failover readiness. Returns false if the
-     * member runs an older release that cannot report it.
-     */
-    public boolean wasReportedByMember() {
-      return field("reported").asBoolean(true);
-    }
-
-    public List<ComponentReadiness> readinessPerComponent() {
-      return mapArrayElements(field("subjects"), ComponentReadiness::new);
+    static ReadinessView of(MemberReadiness readiness) {
+      return new ReadinessView(
+          readiness.worstProblemState().jsonName(),
+          Optional.of(readiness.reported()),
+          readiness.subjects().entrySet().stream()
+              .map(each -> ComponentReadiness.of(each.getKey(), each.getValue()))
+              .toList());
     }
   }
 
-  /** The failover readiness of one component of a member, such as a farm or a file set. */
-  public static final class ComponentReadiness extends JsonView {
+  /**
+   * The failover readiness of one component of a member, such as a farm or a file set.
+   *
+   * @param impact how the problem would affect a failover, such as {@code delay} or {@code outage}
+   * @param deliberate whether the problem results from a setting that the operator chose
+   */
+  public record ComponentReadiness(
+      String subject,
+      String state,
+      String impact,
+      String reason,
+      long backlog,
+      long estimatedMs,
+      boolean deliberate) {
 
-    ComponentReadiness(JsonNode json) {
-      super(json);
+    public ComponentReadiness {
+      impact = impact.isEmpty() ? "none" : impact;
     }
 
-    public String componentName() {
-      return stringField("subject");
+    static ComponentReadiness of(String subject, Readiness readiness) {
+      return new ComponentReadiness(
+          subject,
+          readiness.state().jsonName(),
+          readiness.impact().jsonName(),
+          readiness.describe(),
+          readiness.backlog(),
+          readiness.estimate().toMillis(),
+          readiness.deliberate());
+    }
+  }
+
+  /**
+   * Only the text output and the status page use these fields. They are not part of the stable JSON
+   * format.
+   */
+  public record Details(
+      boolean holdsVip,
+      Optional<Long> lastContactMs,
+      Optional<String> release,
+      Optional<Long> uptimeMs) {
+
+    /** Returns empty details if the member was removed after the status was read. */
+    public static Details find(String member, List<MemberDetails> all) {
+      return all.stream()
+          .filter(each -> each.name().equals(member))
+          .findFirst()
+          .map(Details::of)
+          .orElseGet(() -> ResponseJson.empty(Details.class));
     }
 
-    public String problemDescription() {
-      return stringField("reason");
-    }
-
-    public boolean isProblemDueToDeliberateSetting() {
-      return field("deliberate").asBoolean();
-    }
-
-    /**
-     * Returns how this component's problem would affect a failover to the member, such as {@code
-     * delay} or {@code outage}. Returns {@code none} if the field is missing.
-     */
-    public String failoverImpact() {
-      return stringField("impact", "none");
+    private static Details of(MemberDetails details) {
+      return new Details(
+          details.holdsVip(),
+          Optional.ofNullable(details.sinceLastContact()).map(Duration::toMillis),
+          Optional.ofNullable(details.version()),
+          Optional.ofNullable(details.uptime()).map(Duration::toMillis));
     }
   }
 }

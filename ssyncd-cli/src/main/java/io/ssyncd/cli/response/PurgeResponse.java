@@ -15,7 +15,8 @@ public final class PurgeResponse extends JsonView {
   }
 
   public List<FarmOrTableRecordCount> purgedRecordCounts() {
-    return mapArrayElements(field("scopes"), FarmOrTableRecordCount::new);
+    return mapArrayElements(
+        field("scopes"), each -> ResponseJson.read(each, FarmOrTableRecordCount.class));
   }
 
   public ErasureProgress diskErasureProgress() {

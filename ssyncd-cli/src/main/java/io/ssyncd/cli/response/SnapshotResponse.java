@@ -28,7 +28,8 @@ public final class SnapshotResponse extends JsonView {
   }
 
   public List<FarmOrTableRecordCount> recordCountsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), FarmOrTableRecordCount::new);
+    return mapArrayElements(
+        field("scopes"), each -> ResponseJson.read(each, FarmOrTableRecordCount.class));
   }
 
   /**

@@ -1,258 +1,293 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import io.ssyncd.cli.response.DataStatusResponse.DatasetView;
 import io.ssyncd.cli.response.DirectoryStatusResponse.DirectorySummary;
 import io.ssyncd.cli.response.FilesStatusResponse.FileSetSummary;
+import io.ssyncd.cli.response.ResponseJson.Inline;
 import io.ssyncd.cli.response.WriteResponse.WriteReportView;
+import io.ssyncd.node.FollowedSinks;
+import io.ssyncd.node.NodeStatus.AddressStatus;
+import io.ssyncd.node.NodeStatus.FeedStatus;
+import io.ssyncd.node.NodeStatus.ProbeStatus;
+import io.ssyncd.node.NodeStatus.QueueStatus;
+import io.ssyncd.node.NodeStatus.SinkStatus;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import java.time.Instant;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/** The response to {@code status}. */
-public final class StatusResponse extends ClusterView {
-  private static final String SINKS = "sinks";
+/**
+ * The response to {@code status}. {@link NodeStatus} describes most fields.
+ *
+ * @param node the name of the responding member
+ * @param sessions the number of replicated records by kind, then by farm, table or map
+ * @param sinks lists the farms, tables and maps in the same order as {@code sources}
+ * @param awaited the members that the cluster waits for to be upgraded
+ */
+public record StatusResponse(
+    int version,
+    String node,
+    String role,
+    String state,
+    String stateSince,
+    Optional<String> leader,
+    long term,
+    long epoch,
+    boolean quorum,
+    boolean inSync,
+    long commitIndex,
+    long appliedIndex,
+    String digest,
+    List<MemberView> members,
+    KeepalivedStatus keepalived,
+    Leadership leadership,
+    Map<String, Map<String, Long>> sessions,
+    List<LocalWriteStatus> sinks,
+    List<IngestStatusView> sources,
+    List<QueueView> queues,
+    List<WarningView> warnings,
+    List<String> awaited,
+    List<ProbeView> probes,
+    String clientPath,
+    @Inline Extras extras)
+    implements ClusterView {
 
-  public StatusResponse(JsonNode json) {
-    super(json);
-  }
-
-  /** Returns the random identity of the cluster's history, if it has one yet. */
-  public Optional<String> clusterIdentity() {
-    return Optional.ofNullable(field("clusterIdentity").textValue());
-  }
-
-  /** Returns the deciding rule and its reason. Daemons before 1.2.0 do not report them. */
-  public Optional<String> leadershipRule() {
-    JsonNode leadership = field("leadership");
-    return Optional.ofNullable(leadership.path("rule").textValue())
-        .map(rule -> rule + ": " + leadership.path("why").asText());
-  }
-
-  public String raftRole() {
-    return stringField("role");
-  }
-
-  public String lastStateChangeTime() {
-    return timestampField("stateSince");
-  }
-
-  public long leaderEpoch() {
-    return field("epoch").asLong();
-  }
-
-  public long commitIndex() {
-    return field("commitIndex").asLong();
-  }
-
-  public boolean areAllMembersInSync() {
-    return field("inSync").asBoolean();
-  }
-
-  public KeepalivedStatus keepalived() {
-    return new KeepalivedStatus(field("keepalived"));
-  }
-
-  public List<IngestStatusView> ingestStatuses() {
-    return mapArrayElements(field("sources"), IngestStatusView::new);
-  }
-
-  public List<LocalWriteStatus> localWriteStatuses() {
-    return mapArrayElements(field(SINKS), LocalWriteStatus::new);
-  }
-
-  public List<FileSetSummary> fileSetSummaries() {
-    return mapArrayElements(field("files"), each -> ResponseJson.read(each, FileSetSummary.class));
-  }
-
-  /** Returns the state of each probe on each balancer; empty if no member reports a probe. */
-  public List<ProbeView> probes() {
-    return mapArrayElements(field("probes"), ProbeView::new);
+  /**
+   * Groups record counts by kind. Scripts rely on the keys of the oldest kinds, so those are listed
+   * even if they have no records.
+   */
+  public static Map<String, Map<String, Long>> groupByKind(Map<Scope, Integer> counts) {
+    Map<String, Map<String, Long>> kinds = new LinkedHashMap<>();
+    Arrays.stream(Kind.values())
+        .filter(Kind::isReadByAll)
+        .forEach(kind -> kinds.put(kind.word(), new LinkedHashMap<>()));
+    counts.forEach(
+        (scope, count) ->
+            kinds
+                .computeIfAbsent(scope.kind().word(), unused -> new LinkedHashMap<>())
+                .put(scope.name(), (long) count));
+    return kinds;
   }
 
   /** A witness has no proxy of its own, so it can tell only from the replicated records. */
   public boolean replicatesSessions() {
     return isActiveActive()
-        || !ingestStatuses().isEmpty()
-        || replicatedRecordCounts().values().stream().anyMatch(counts -> !counts.isEmpty());
+        || !sources.isEmpty()
+        || sessions.values().stream().anyMatch(counts -> !counts.isEmpty());
   }
 
   /** Returns whether this member knows of a proxy, a VIP or a probe in the cluster. */
   public boolean hasClientPath() {
     return replicatesSessions()
-        || !probes().isEmpty()
-        || !keepalived().vipLocation().equals("unwatched")
-        || members().stream().anyMatch(MemberView::holdsVip);
+        || !probes.isEmpty()
+        || !keepalived.vip().equals("unwatched")
+        || members.stream().anyMatch(MemberView::holdsVip);
   }
 
   public List<DatasetView> datasets() {
-    return mapArrayElements(field("data"), each -> ResponseJson.read(each, DatasetView.class));
+    return extras.services().data().orElse(List.of());
   }
 
   public List<DirectorySummary> sharedDirectories() {
-    return mapArrayElements(
-        field("directories"), each -> ResponseJson.read(each, DirectorySummary.class));
+    return extras.services().directories().orElse(List.of());
   }
 
-  public List<String> membersAwaitingUpgrade() {
-    return stringListField("awaited");
+  public List<FileSetSummary> fileSetSummaries() {
+    return extras.services().files().orElse(List.of());
   }
 
   /**
-   * Returns one status of writing replicated records to the local Pound or kernel. If the index is
-   * out of range, returns a placeholder whose fields are all missing.
+   * The fields that do not come from {@link NodeStatus}.
    *
-   * @param ingestStatusIndex an index into {@link #ingestStatuses}, the statuses of reading from
-   *     Pound or the kernel. The read and write statuses list the farms, tables and maps in the
-   *     same order.
+   * @param clusterIdentity the random identity of the cluster's history, if it has one yet
+   * @param failovers the recent leader changes, newest first
    */
-  public LocalWriteStatus localWriteStatusAt(int ingestStatusIndex) {
-    return new LocalWriteStatus(field(SINKS).path(ingestStatusIndex));
+  public record Extras(
+      String cluster,
+      Optional<String> clusterIdentity,
+      StandbySync materialise,
+      List<LeaderChangeView> failovers,
+      @Inline ServiceSummaries services) {}
+
+  /** The deciding rule and its reason. Daemons before 1.2.0 do not report them. */
+  public record Leadership(Optional<String> rule, Optional<String> why) {
+
+    public static Leadership of(AddressStatus status) {
+      return new Leadership(
+          Optional.ofNullable(status.rule()), Optional.ofNullable(status.ruleWhy()));
+    }
   }
 
-  public List<StandbySyncStatus> standbySyncStatuses() {
-    return mapArrayElements(field("materialise").path(SINKS), StandbySyncStatus::new);
+  /**
+   * The state of keepalived and of the VIP on the responding host.
+   *
+   * @param track the number that ssyncd has written to keepalived's {@code track_file}
+   * @param vip where the VIP is, such as {@code here}; {@code unwatched} if the daemon monitors
+   *     none
+   * @param instances the state of each VRRP instance
+   */
+  public record KeepalivedStatus(
+      Optional<Integer> track,
+      Optional<String> trackWhy,
+      String vip,
+      long moves,
+      Map<String, String> instances) {
+
+    public KeepalivedStatus {
+      vip = vip.isEmpty() ? "unwatched" : vip;
+    }
+
+    public static KeepalivedStatus of(AddressStatus status) {
+      return new KeepalivedStatus(
+          Optional.ofNullable(status.track()),
+          Optional.ofNullable(status.trackWhy()),
+          status.vip(),
+          status.moves(),
+          status.instances());
+    }
   }
 
-  /** Returns the number of replicated records by kind, then by farm, table or map. */
-  public Map<String, Map<String, Long>> replicatedRecordCounts() {
-    Map<String, Map<String, Long>> counts = new LinkedHashMap<>();
-    for (Map.Entry<String, JsonNode> kind : field("sessions").properties()) {
-      counts.put(kind.getKey(), toCountsByFieldName(kind.getValue()));
+  /** The status of writing replicated records into the local proxy or kernel. */
+  public record LocalWriteStatus(
+      String kind,
+      String scope,
+      String state,
+      String stateSince,
+      Optional<String> lastWrite,
+      Optional<String> lastError,
+      long writes,
+      long failures,
+      List<WriteReportView> lastReport)
+      implements FarmOrTable {
+
+    public static LocalWriteStatus of(FeedStatus status) {
+      SinkStatus sink = status.sink();
+      return new LocalWriteStatus(
+          status.feed().kind().word(),
+          status.feed().name(),
+          sink.state(),
+          sink.since().toString(),
+          Optional.ofNullable(sink.lastWrite()).map(Instant::toString),
+          Optional.ofNullable(sink.lastError()),
+          sink.writes(),
+          sink.failures(),
+          sink.lastReports().stream().map(WriteReportView::of).toList());
     }
-    return counts;
   }
 
-  /** The state of one probe on one balancer. */
-  public static final class ProbeView extends JsonView {
-    ProbeView(JsonNode json) {
-      super(json);
+  /**
+   * The status of reading changes from the local proxy or kernel. It covers one Pound farm, or all
+   * tables or maps of a kind.
+   *
+   * @param started whether replication is enabled
+   * @param ingesting whether this member replicates its local changes now
+   * @param notAdopted how many local records this member found when it became the leader, but did
+   *     not add to the replicated state
+   * @param figures the record kind's own metrics
+   */
+  public record IngestStatusView(
+      String kind,
+      String scope,
+      boolean started,
+      boolean ingesting,
+      boolean connected,
+      long events,
+      long malformed,
+      long notAdopted,
+      Map<String, Double> figures)
+      implements FarmOrTable {
+
+    public static IngestStatusView of(FeedStatus status) {
+      Map<String, Double> figures = new LinkedHashMap<>();
+      status.figures().forEach(figure -> figures.put(figure.name(), figure.value()));
+      return new IngestStatusView(
+          status.feed().kind().word(),
+          status.feed().name(),
+          status.started(),
+          status.ingesting(),
+          status.connected(),
+          status.events(),
+          status.malformed(),
+          status.notAdopted(),
+          figures);
     }
 
-    public String probe() {
-      return stringField("probe");
+    /** Returns one of the figures, or 0 if there is none of that name. */
+    public long figure(String name) {
+      return figures.getOrDefault(name, 0.0).longValue();
     }
+  }
 
-    public String member() {
-      return stringField("member");
+  public record QueueView(String name, long depth, long bound, long overflows) {
+
+    public static QueueView of(QueueStatus queue) {
+      return new QueueView(queue.name(), queue.depth(), queue.bound(), queue.overflows());
     }
+  }
 
-    /** Returns {@code passing}, {@code unchecked}, {@code failing} or {@code not-ready}. */
-    public String state() {
-      return stringField("state");
+  /**
+   * The state of one probe on one balancer.
+   *
+   * @param state {@code passing}, {@code unchecked}, {@code failing} or {@code not-ready}
+   */
+  public record ProbeView(
+      String probe,
+      String member,
+      String state,
+      String detail,
+      Optional<String> certificateExpiry) {
+
+    public static ProbeView of(ProbeStatus probe) {
+      return new ProbeView(
+          probe.probe(),
+          probe.member(),
+          probe.state().jsonName(),
+          probe.detail(),
+          Optional.ofNullable(probe.certificateExpiry()).map(Instant::toString));
     }
 
     public boolean isPassing() {
-      return state().equals("passing");
-    }
-
-    public String detail() {
-      return stringField("detail");
+      return state.equals("passing");
     }
   }
 
-  /** The state of keepalived and of the VIP on the responding host. */
-  public static final class KeepalivedStatus extends JsonView {
-    private static final String TRACK = "track";
+  /** A follower's continuous writing of replicated records into its local proxy and kernel. */
+  public record StandbySync(double cpuShare, double cpuBound, List<StandbySyncStatus> sinks) {
 
-    KeepalivedStatus(JsonNode json) {
-      super(json);
-    }
-
-    /**
-     * Returns where the VIP is, such as {@code here} if this host holds it. Returns {@code
-     * unwatched} if the daemon monitors no VIP or the field is missing.
-     */
-    public String vipLocation() {
-      return stringField("vip", "unwatched");
-    }
-
-    public boolean hasTrackFileValue() {
-      return field(TRACK).isNumber();
-    }
-
-    /**
-     * Returns the number that ssyncd has written to keepalived's {@code track_file}. keepalived
-     * multiplies this number by the configured weight and adds the result to its VRRP priority.
-     */
-    public int trackFileValue() {
-      return field(TRACK).asInt();
-    }
-
-    public String reasonForTrackFileValue() {
-      return stringField("trackWhy");
-    }
-
-    public Map<String, String> vrrpInstanceStates() {
-      return stringMapField("instances");
-    }
-  }
-
-  /** The status of writing replicated records into the local Pound or kernel. */
-  public static final class LocalWriteStatus extends FarmOrTableView {
-    private static final String LAST_ERROR = "lastError";
-
-    LocalWriteStatus(JsonNode json) {
-      super(json);
-    }
-
-    public String writeState() {
-      return stringField("state");
-    }
-
-    public String lastWriteStateChangeTime() {
-      return timestampField("stateSince");
-    }
-
-    public String lastWriteTime() {
-      return timestampField("lastWrite");
-    }
-
-    public boolean hasLastWriteError() {
-      return json().hasNonNull(LAST_ERROR);
-    }
-
-    public String lastWriteError() {
-      return stringField(LAST_ERROR);
-    }
-
-    public List<WriteReportView> lastWriteReports() {
-      return mapArrayElements(
-          field("lastReport"), each -> ResponseJson.read(each, WriteReportView.class));
-    }
-
-    /**
-     * Returns a placeholder whose fields are all missing. Use it when this member reports no write
-     * status for a farm, table or map.
-     */
-    public static LocalWriteStatus placeholderForMissingStatus() {
-      return new LocalWriteStatus(MissingNode.getInstance());
+    public static StandbySync of(FollowedSinks sync) {
+      return new StandbySync(
+          Math.round(sync.cpuShare() * 1e4) / 1e4,
+          sync.cpuBound(),
+          sync.sinks().stream().map(StandbySyncStatus::of).toList());
     }
   }
 
   /**
-   * The status of a follower's continuous writes into its local Pound or kernel, for one farm, all
-   * xt_recent tables or all nftables maps.
+   * The standby sync of one farm, or of all tables or maps of a kind.
+   *
+   * @param paused why the sync is paused
    */
-  public static final class StandbySyncStatus extends FarmOrTableView {
-    private static final String PAUSED = "paused";
+  public record StandbySyncStatus(
+      String kind,
+      String scope,
+      long lagEntries,
+      long writes,
+      long records,
+      Optional<String> paused)
+      implements FarmOrTable {
 
-    StandbySyncStatus(JsonNode json) {
-      super(json);
-    }
-
-    public boolean isPaused() {
-      return json().hasNonNull(PAUSED);
-    }
-
-    public String pauseReason() {
-      return stringField(PAUSED);
-    }
-
-    public long lagInLogEntries() {
-      return field("lagEntries").asLong();
+    static StandbySyncStatus of(FollowedSinks.Sink sink) {
+      return new StandbySyncStatus(
+          sink.feed().kind().word(),
+          sink.feed().name(),
+          sink.lagEntries(),
+          sink.writes(),
+          sink.records(),
+          Optional.ofNullable(sink.paused()));
     }
   }
 }

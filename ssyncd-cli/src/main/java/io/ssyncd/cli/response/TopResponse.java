@@ -1,99 +1,60 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ResponseJson.Inline;
+import io.ssyncd.node.NodeStatus.FeedStatus;
 import java.util.List;
+import java.util.Optional;
 
 /**
- * One sample of the statistics that {@code ssyncdctl top} displays. The counters are totals since
- * the daemon started.
+ * One sample of the statistics that {@code top} displays. The counters are totals since the daemon
+ * started.
+ *
+ * @param at the time of the sample
+ * @param changes the number of record changes
+ * @param moreBackends the number of backends that are not listed
  */
-public final class TopResponse extends ClusterView {
+public record TopResponse(
+    int version,
+    String at,
+    String node,
+    String role,
+    String state,
+    Optional<String> leader,
+    long term,
+    long epoch,
+    boolean quorum,
+    boolean inSync,
+    long commitIndex,
+    long appliedIndex,
+    long changes,
+    List<MemberView> members,
+    List<FeedView> feeds,
+    List<FarmOrTableRecordCount> scopes,
+    List<RecordCountPerBackend> backends,
+    long moreBackends,
+    List<LeaderChangeView> failovers,
+    List<WarningView> warnings)
+    implements ClusterView {
 
-  public TopResponse(JsonNode json) {
-    super(json);
-  }
+  /** A short form of {@link StatusResponse.IngestStatusView}. */
+  public record FeedView(
+      String kind, String scope, boolean started, boolean connected, boolean ingesting, long events)
+      implements FarmOrTable {
 
-  public String sampledAt() {
-    return timestampField("at");
-  }
-
-  public long recordChangesSinceDaemonStart() {
-    return field("changes").asLong();
-  }
-
-  public List<IngestStatusView> ingestStatuses() {
-    return mapArrayElements(field("feeds"), IngestStatusView::new);
-  }
-
-  public List<FarmOrTableRecordCount> recordCountsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), FarmOrTableRecordCount::new);
-  }
-
-  public List<RecordCountPerBackend> recordCountsPerBackend() {
-    return mapArrayElements(field("backends"), RecordCountPerBackend::new);
-  }
-
-  public long omittedBackendCount() {
-    return field("moreBackends").asLong();
-  }
-
-  public List<LeaderChangeView> leaderChanges() {
-    return mapArrayElements(field("failovers"), LeaderChangeView::new);
+    public static FeedView of(FeedStatus status) {
+      return new FeedView(
+          status.feed().kind().word(),
+          status.feed().name(),
+          status.started(),
+          status.connected(),
+          status.ingesting(),
+          status.events());
+    }
   }
 
   /**
-   * The number of sessions that are assigned to one Pound backend, or of nftables map elements that
-   * have one packet mark.
+   * The number of sessions that are assigned to one backend, or of nftables map elements that have
+   * one packet mark.
    */
-  public static final class RecordCountPerBackend extends RecordView {
-
-    RecordCountPerBackend(JsonNode json) {
-      super(json);
-    }
-
-    public long sessionCount() {
-      return field("sessions").asLong();
-    }
-  }
-
-  public static final class LeaderChangeView extends JsonView {
-    private static final String FROM = "from";
-    private static final String INGESTING_MS = "ingestingMs";
-
-    LeaderChangeView(JsonNode json) {
-      super(json);
-    }
-
-    public String changedAt() {
-      return timestampField("at");
-    }
-
-    public boolean hasPreviousLeader() {
-      return json().hasNonNull(FROM);
-    }
-
-    public String previousLeader() {
-      return stringField(FROM);
-    }
-
-    public String newLeader() {
-      return stringField("to");
-    }
-
-    public long millisWithoutLeader() {
-      return field("leaderlessMs").asLong();
-    }
-
-    public boolean isIngestStartDelayKnown() {
-      return json().hasNonNull(INGESTING_MS);
-    }
-
-    /**
-     * Returns the milliseconds from when the responding member learned of the leader change until
-     * the new leader began to replicate local changes, such as new Pound sessions.
-     */
-    public long ingestStartDelayMillis() {
-      return field(INGESTING_MS).asLong();
-    }
-  }
+  public record RecordCountPerBackend(@Inline RecordView location, long sessions) {}
 }

@@ -1,32 +1,28 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.warning.WarningCatalogue;
+import java.util.Map;
+import java.util.Optional;
 
-/** A warning of the daemon. */
-public final class WarningView extends JsonView {
+/** A warning of the daemon. A daemon of release 1.0.0 sends only the code and the text. */
+public record WarningView(
+    String code,
+    String text,
+    String severity,
+    Optional<String> advice,
+    Map<String, String> fields) {
 
-  public WarningView(JsonNode json) {
-    super(json);
+  public static WarningView of(Warning warning) {
+    return new WarningView(
+        warning.code(),
+        warning.text(),
+        WarningCatalogue.severityOf(warning).lowerCaseName(),
+        Optional.of(WarningCatalogue.adviceFor(warning)),
+        warning.fields());
   }
 
-  public String warningCode() {
-    return stringField("code");
-  }
-
-  /**
-   * Converts this view to a warning. A warning from a daemon of release 1.0.0 has only a code and a
-   * text, and no structured fields.
-   */
   public Warning toWarning() {
-    return new Warning(warningCode(), stringField("text"), stringMapField("fields"));
-  }
-
-  /**
-   * Returns the daemon's advice on how to resolve the warning, or {@code fallback} if there is
-   * none, as with release 1.0.0.
-   */
-  public String suggestedFixOrDefault(String fallback) {
-    return stringField("advice", fallback);
+    return new Warning(code, text, fields);
   }
 }

@@ -74,7 +74,7 @@ public record WriteResponse(
       List<String> notes)
       implements FarmOrTable {
 
-    public static WriteReportView of(ScopeReport report) {
+    static WriteReportView of(ScopeReport report) {
       return new WriteReportView(
           report.scope().kind().word(),
           report.scope().name(),

@@ -156,11 +156,11 @@ public final class PurgeCommand extends BaseCommand {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
     for (FarmOrTableRecordCount scope : result.purgedRecordCounts()) {
-      sum += scope.recordCount();
+      sum += scope.records();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
       countsByScope.append(scope.kind()).append(' ');
       countsByScope.append(TerminalEscaper.escape(scope.scope()));
-      countsByScope.append(' ').append(scope.recordCount());
+      countsByScope.append(' ').append(scope.records());
     }
     return sum + " " + noun + (sum == 1 ? "" : "s") + countsByScope;
   }

@@ -96,7 +96,7 @@ final class SnapshotShowCommand extends BaseCommand {
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 48),
             TextGrid.rightAlignedColumn("RECORDS", 12));
     for (FarmOrTableRecordCount each : saved.recordCountsPerFarmOrTable()) {
-      grid.addRow(each.kind(), each.scope(), each.recordCount());
+      grid.addRow(each.kind(), each.scope(), each.records());
     }
     return SavedSnapshotFile.summarizeSnapshot(saved)
         + ", saved by "

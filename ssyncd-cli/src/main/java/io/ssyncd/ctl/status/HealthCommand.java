@@ -3,7 +3,6 @@ package io.ssyncd.ctl.status;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.ClientPath;
-import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -42,8 +41,8 @@ public final class HealthCommand extends BaseCommand {
       if (context.isJsonOutput()) {
         ObjectNode health = JsonNodeFactory.instance.objectNode();
         health.put("version", 1).put("health", word);
-        health.put("clientPath", ClientPath.of(new StatusResponse(response.result())).state());
-        health.set("warnings", new ClusterView(response.result()).warningsJson());
+        health.put("clientPath", ClientPath.of(response.as(StatusResponse.class)).state());
+        health.set("warnings", response.result().path("warnings"));
         context.printJson(health);
       } else {
         context.printLatin1(word + "\n");

@@ -1,6 +1,6 @@
 package io.ssyncd.ctl.status;
 
-import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.MembersResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -29,6 +29,6 @@ public final class MembersCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("members"));
     return context.printResponse(
-        response, json -> MembersText.format(new ClusterView(json).members()));
+        response, MembersResponse.class, result -> MembersText.format(result.members()));
   }
 }

@@ -2,7 +2,7 @@ package io.ssyncd.ctl.status;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -84,7 +84,7 @@ public final class StatusCommand extends BaseCommand {
 
   private static boolean lacksQuorum(DaemonResponse response) {
     return response.exitCode() == ExitCode.NO_QUORUM
-        && !new ClusterView(response.result()).members().isEmpty();
+        && !response.as(StatusResponse.class).members().isEmpty();
   }
 
   private static int reportFailure(CliContext context, ControlException e) {

@@ -74,7 +74,7 @@ public final class TopCommand extends BaseCommand {
     Thread.sleep(interval.toMillis());
     DaemonResponse after = fetchCurrentStatistics(context);
     ReplicationRates rates =
-        ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(after));
+        ReplicationRates.betweenSamples(before.as(TopResponse.class), after.as(TopResponse.class));
     if (context.isJsonOutput()) {
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
@@ -84,7 +84,8 @@ public final class TopCommand extends BaseCommand {
       node.put("events", rates.totalEventsPerSecond());
       context.printJson(document);
     } else {
-      context.printUtf8(TopScreenFormatter.format(toTopResponse(after), rates, UNLIMITED_LINES));
+      context.printUtf8(
+          TopScreenFormatter.format(after.as(TopResponse.class), rates, UNLIMITED_LINES));
     }
     return after.exitCode();
   }
@@ -100,9 +101,10 @@ public final class TopCommand extends BaseCommand {
       Thread.sleep(interval.toMillis());
       DaemonResponse after = fetchCurrentStatistics(context);
       ReplicationRates rates =
-          ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(after));
+          ReplicationRates.betweenSamples(
+              before.as(TopResponse.class), after.as(TopResponse.class));
       context.printUtf8(
-          TopScreenFormatter.format(toTopResponse(after), rates, UNLIMITED_LINES) + "\n");
+          TopScreenFormatter.format(after.as(TopResponse.class), rates, UNLIMITED_LINES) + "\n");
       context.flush();
       before = after;
     }
@@ -112,15 +114,18 @@ public final class TopCommand extends BaseCommand {
     try (FullScreenTerminal screen = FullScreenTerminal.open(System.out, System.in)) {
       DaemonResponse before = fetchCurrentStatistics(context);
       ReplicationRates rates =
-          ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(before));
+          ReplicationRates.betweenSamples(
+              before.as(TopResponse.class), before.as(TopResponse.class));
       while (true) {
         int lines = screen.heightInLines();
-        screen.draw(TopScreenFormatter.format(toTopResponse(before), rates, lines), lines);
+        screen.draw(TopScreenFormatter.format(before.as(TopResponse.class), rates, lines), lines);
         if (screen.awaitQuitKey(interval.toMillis())) {
           return before.exitCode();
         }
         DaemonResponse after = fetchCurrentStatistics(context);
-        rates = ReplicationRates.betweenSamples(toTopResponse(before), toTopResponse(after));
+        rates =
+            ReplicationRates.betweenSamples(
+                before.as(TopResponse.class), after.as(TopResponse.class));
         before = after;
       }
     } catch (IOException e) {
@@ -131,9 +136,5 @@ public final class TopCommand extends BaseCommand {
                   + e.getMessage());
       return printOnce(context);
     }
-  }
-
-  private static TopResponse toTopResponse(DaemonResponse response) {
-    return new TopResponse(response.result());
   }
 }

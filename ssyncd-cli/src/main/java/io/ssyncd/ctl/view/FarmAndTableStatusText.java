@@ -1,8 +1,9 @@
 package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.response.FarmOrTable;
-import io.ssyncd.cli.response.IngestStatusView;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.IngestStatusView;
 import io.ssyncd.cli.response.StatusResponse.LocalWriteStatus;
 import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import io.ssyncd.ctl.args.RecordKindArgument;
@@ -16,6 +17,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.TreeMap;
 
 /**
@@ -50,17 +52,20 @@ public final class FarmAndTableStatusText {
   /**
    * One row of the status output, for one Pound farm, xt_recent table or nftables map.
    *
-   * @param source the status of reading changes from the local Pound or kernel; an empty
-   *     placeholder if this member reports none
+   * @param source the status of reading changes from the local Pound or kernel; empty if this
+   *     member reports none
    * @param localWriteStatus the status of writing replicated records to the local Pound or kernel;
-   *     an empty placeholder if this member reports none
+   *     its fields are all missing if this member reports none
    */
   private record StatusRow(
-      String name, long recordCount, IngestStatusView source, LocalWriteStatus localWriteStatus) {
+      String name,
+      long recordCount,
+      Optional<IngestStatusView> source,
+      LocalWriteStatus localWriteStatus) {
     boolean hasProblem() {
-      return !source.isMissingFromResponse()
-          && source.isReplicationEnabled()
-          && (!source.isPoundOrKernelReachable() || localWriteStatus.hasLastWriteError());
+      return source.isPresent()
+          && source.get().started()
+          && (!source.get().connected() || localWriteStatus.lastError().isPresent());
     }
   }
 
@@ -95,19 +100,19 @@ public final class FarmAndTableStatusText {
   }
 
   private static String formatLocalReplicationHealth(StatusRow row) {
-    if (row.source().isMissingFromResponse()) {
+    if (row.source().isEmpty()) {
       return "";
     }
-    if (!row.source().isReplicationEnabled()) {
+    if (!row.source().get().started()) {
       return "replication stopped";
     }
-    if (!row.source().isPoundOrKernelReachable()) {
+    if (!row.source().get().connected()) {
       return "NOT CONNECTED";
     }
-    if (row.localWriteStatus().hasLastWriteError()) {
+    if (row.localWriteStatus().lastError().isPresent()) {
       return "WRITE FAILED; see --verbose";
     }
-    return row.localWriteStatus().writeState().equalsIgnoreCase("PARTIAL") ? "INCOMPLETE" : "OK";
+    return row.localWriteStatus().state().equalsIgnoreCase("PARTIAL") ? "INCOMPLETE" : "OK";
   }
 
   private TextGrid buildDetailTable(List<StatusRow> rows) {
@@ -121,15 +126,19 @@ public final class FarmAndTableStatusText {
             TextGrid.rightAlignedColumn("EVENTS", 9),
             TextGrid.rightAlignedColumn("LAST WRITE", 10));
     for (StatusRow row : rows) {
-      boolean hasSource = !row.source().isMissingFromResponse();
+      if (row.source().isEmpty()) {
+        grid.addRow(row.name(), row.recordCount(), "", "", "", "", "");
+        continue;
+      }
+      IngestStatusView source = row.source().get();
       grid.addRow(
           row.name(),
           row.recordCount(),
-          !hasSource ? "" : row.source().isPoundOrKernelReachable() ? "up" : "DOWN",
-          !hasSource ? "" : formatReplicationState(row.source()),
-          !hasSource ? "" : row.localWriteStatus().writeState(),
-          hasSource ? MembersText.numberOrDash(row.source().observedChangeCount()) : "",
-          hasSource ? TimeText.formatAgo(row.localWriteStatus().lastWriteTime(), now) : "");
+          source.connected() ? "up" : "DOWN",
+          formatReplicationState(source),
+          row.localWriteStatus().state(),
+          source.events(),
+          TimeText.formatAgo(row.localWriteStatus().lastWrite().orElse(""), now));
     }
     return grid;
   }
@@ -155,22 +164,23 @@ public final class FarmAndTableStatusText {
   }
 
   private static String formatReplicationState(IngestStatusView source) {
-    if (source.isReplicatingLocalChanges()) {
+    if (source.ingesting()) {
       return "yes";
     }
-    return source.isReplicationEnabled() ? "no" : "stopped";
+    return source.started() ? "no" : "stopped";
   }
 
   private List<StatusRow> buildRows() {
     Map<String, Long> unlistedCounts = new TreeMap<>();
-    Map<String, Map<String, Long>> sessions = status.replicatedRecordCounts();
+    Map<String, Map<String, Long>> sessions = status.sessions();
     for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
       for (Map.Entry<String, Long> scope : kind.getValue().entrySet()) {
         unlistedCounts.put(kind.getKey() + " " + scope.getKey(), scope.getValue());
       }
     }
     List<StatusRow> rows = new ArrayList<>();
-    List<IngestStatusView> sources = status.ingestStatuses();
+    LocalWriteStatus missing = ResponseJson.empty(LocalWriteStatus.class);
+    List<IngestStatusView> sources = status.sources();
     for (int i = 0; i < sources.size(); i++) {
       IngestStatusView source = sources.get(i);
       String kind = source.kind();
@@ -185,17 +195,11 @@ public final class FarmAndTableStatusText {
               all
                   ? sumCounts(sessions.getOrDefault(kind, Map.of()))
                   : records == null ? 0 : records,
-              source,
-              status.localWriteStatusAt(i)));
+              Optional.of(source),
+              i < status.sinks().size() ? status.sinks().get(i) : missing));
     }
     unlistedCounts.forEach(
-        (name, records) ->
-            rows.add(
-                new StatusRow(
-                    name,
-                    records,
-                    IngestStatusView.placeholderForMissingStatus(),
-                    LocalWriteStatus.placeholderForMissingStatus())));
+        (name, records) -> rows.add(new StatusRow(name, records, Optional.empty(), missing)));
     return rows;
   }
 
@@ -208,15 +212,15 @@ public final class FarmAndTableStatusText {
   }
 
   private void appendUnreplicatedSessionsNotice() {
-    for (IngestStatusView source : status.ingestStatuses()) {
-      if (source.countOfLocalRecordsIgnoredAtPromotion() > 0) {
+    for (IngestStatusView source : status.sources()) {
+      if (source.notAdopted() > 0) {
         out.append(
             WordWrapper.wrap(
                 "",
                 "  ",
                 ReplicationRates.formatRowLabel(source)
                     + ": "
-                    + source.countOfLocalRecordsIgnoredAtPromotion()
+                    + source.notAdopted()
                     + " sessions that were on this host before it became leader are not replicated"
                     + " until their clients send another request."));
       }
@@ -237,11 +241,11 @@ public final class FarmAndTableStatusText {
             TextGrid.rightAlignedColumn("REFUSED", 7),
             TextGrid.rightAlignedColumn("MISMATCH", 8));
     int rows = 0;
-    for (LocalWriteStatus sink : status.localWriteStatuses()) {
-      for (WriteReportView report : sink.lastWriteReports()) {
+    for (LocalWriteStatus sink : status.sinks()) {
+      for (WriteReportView report : sink.lastReport()) {
         if (rows++ < maxRows) {
           grid.addRow(
-              TimeText.formatTimestamp(sink.lastWriteTime()),
+              TimeText.formatTimestamp(sink.lastWrite().orElse("")),
               ReplicationRates.formatRowLabel(report),
               report.applied(),
               report.unchanged(),
@@ -257,8 +261,8 @@ public final class FarmAndTableStatusText {
     if (rows > 0) {
       out.append('\n').append(grid);
     }
-    for (LocalWriteStatus sink : status.localWriteStatuses()) {
-      if (sink.hasLastWriteError()) {
+    for (LocalWriteStatus sink : status.sinks()) {
+      if (sink.lastError().isPresent()) {
         out.append(
             WordWrapper.wrap(
                 "",
@@ -266,9 +270,9 @@ public final class FarmAndTableStatusText {
                 "Writing "
                     + formatFarmOrTableName(sink)
                     + " has failed since "
-                    + TimeText.formatTimestamp(sink.lastWriteStateChangeTime())
+                    + TimeText.formatTimestamp(sink.stateSince())
                     + ": "
-                    + sink.lastWriteError()));
+                    + sink.lastError().get()));
       }
     }
   }

@@ -5,8 +5,7 @@ import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.ctl.terminal.TextGrid;
 import java.util.List;
-import java.util.OptionalDouble;
-import java.util.OptionalLong;
+import java.util.Optional;
 
 /** Formats the member list as a text table that fits 80 columns. */
 public final class MembersText {
@@ -27,10 +26,10 @@ public final class MembersText {
       grid.addRowWrappingLastCell(
           member.name(),
           roleLabel(member),
-          member.lifecycleState(),
+          member.state().orElse("-"),
           member.reachable() ? "yes" : "NO",
           numberOrDash(member.appliedIndex()),
-          lagOrDash(member, member.lagInLogEntries()),
+          lagOrDash(member, member.lagEntries()),
           member.reachable() ? formatClockOffset(member.clockOffsetMs()) : "-",
           member.address());
     }
@@ -64,23 +63,23 @@ public final class MembersText {
   }
 
   static String roleLabel(MemberView member) {
-    return member.isVoter() ? member.raftRole() : "joining";
+    return member.isVoter() ? member.role().orElse("-") : "joining";
   }
 
   /** Formats a clock offset in milliseconds, or in seconds from one second upwards. */
-  private static String formatClockOffset(OptionalDouble ms) {
+  private static String formatClockOffset(Optional<Double> ms) {
     if (ms.isEmpty()) {
       return "-";
     }
-    long value = Math.round(ms.getAsDouble());
+    long value = Math.round(ms.get());
     return Math.abs(value) < 1000 ? value + "ms" : Math.round(value / 1000.0) + "s";
   }
 
-  static Object lagOrDash(MemberView member, OptionalLong lag) {
+  static Object lagOrDash(MemberView member, Optional<Long> lag) {
     return member.reachable() ? numberOrDash(lag) : "-";
   }
 
-  static Object numberOrDash(OptionalLong value) {
-    return value.isPresent() ? (Object) value.getAsLong() : "-";
+  static Object numberOrDash(Optional<Long> value) {
+    return value.isPresent() ? (Object) value.get() : "-";
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.response.FarmOrTable;
-import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.TopResponse;
+import io.ssyncd.cli.response.TopResponse.FeedView;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import java.time.Duration;
 import java.time.Instant;
@@ -23,16 +23,13 @@ public record ReplicationRates(
     double recordChangesPerSecond,
     Map<String, Double> eventsPerSecondByFarmOrTable) {
   public static ReplicationRates betweenSamples(TopResponse before, TopResponse after) {
-    Duration interval =
-        Duration.between(Instant.parse(before.sampledAt()), Instant.parse(after.sampledAt()));
+    Duration interval = Duration.between(Instant.parse(before.at()), Instant.parse(after.at()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
-    before
-        .ingestStatuses()
-        .forEach(feed -> earlier.put(formatRowLabel(feed), feed.observedChangeCount().orElse(0)));
+    before.feeds().forEach(feed -> earlier.put(formatRowLabel(feed), feed.events()));
     Map<String, Double> events = new HashMap<>();
-    for (IngestStatusView feed : after.ingestStatuses()) {
-      long now = feed.observedChangeCount().orElse(0);
+    for (FeedView feed : after.feeds()) {
+      long now = feed.events();
       events.put(
           formatRowLabel(feed),
           increasePerSecond(earlier.getOrDefault(formatRowLabel(feed), now), now, seconds));
@@ -40,8 +37,7 @@ public record ReplicationRates(
     return new ReplicationRates(
         interval,
         increasePerSecond(before.appliedIndex(), after.appliedIndex(), seconds),
-        increasePerSecond(
-            before.recordChangesSinceDaemonStart(), after.recordChangesSinceDaemonStart(), seconds),
+        increasePerSecond(before.changes(), after.changes(), seconds),
         events);
   }
 

@@ -7,7 +7,6 @@ import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.MemberView.ComponentReadiness;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.WarningView;
-import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.MemberReadiness;
@@ -37,9 +36,8 @@ final class StatusHeadline {
 
   private StatusHeadline() {}
 
-  static String format(DaemonResponse response) {
-    StatusResponse status = new StatusResponse(response.result());
-    return switch (response.exitCode()) {
+  static String format(StatusResponse status, int exitCode) {
+    return switch (exitCode) {
       case ExitCode.OK -> "HEALTHY: " + describeHealthy(status);
       case ExitCode.NO_QUORUM -> "NO QUORUM: " + describeNoQuorum(status);
       default -> "DEGRADED: " + describeDegradedCluster(status);
@@ -68,11 +66,10 @@ final class StatusHeadline {
     } else if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
       sentences.set(0, "There is no fault, but a failover would have the known costs below.");
     }
-    if (status.warnings().stream()
-        .anyMatch(each -> INCOMPLETE_CHECKS.contains(each.warningCode()))) {
+    if (status.warnings().stream().anyMatch(each -> INCOMPLETE_CHECKS.contains(each.code()))) {
       sentences.add("The notices below name what is not checked or not replicated.");
     }
-    if (!status.membersAwaitingUpgrade().isEmpty()) {
+    if (!status.awaited().isEmpty()) {
       sentences.add("Members of an older release do not report all their faults.");
     }
     if (!status.datasets().isEmpty()) {
@@ -123,12 +120,9 @@ final class StatusHeadline {
         faults.add(name + " is withdrawn.");
       } else if (member.isActiveActive() && problem.isPresent()) {
         faults.add(
-            name
-                + (problem.get().failoverImpact().equals("delay")
-                    ? " lags."
-                    : " reports a fault."));
+            name + (problem.get().impact().equals("delay") ? " lags." : " reports a fault."));
       } else if (problem.isPresent()) {
-        faults.add(describeFault(name, isLeader, member.isWitness(), problem.get()));
+        faults.add(describeFault(name, isLeader, member.witness(), problem.get()));
       } else if (!isLeader && ReadinessSummary.formatFailoverReadiness(member).equals("ready")) {
         ready.add(name);
       }
@@ -158,9 +152,7 @@ final class StatusHeadline {
         status.warnings().stream()
             .map(WarningView::toWarning)
             .filter(warning -> WarningCatalogue.severityOf(warning).makesMemberUnhealthy())
-            .map(
-                warning ->
-                    warning.fields().getOrDefault(WarningField.MEMBER.key(), status.memberName()))
+            .map(warning -> warning.fields().getOrDefault(WarningField.MEMBER.key(), status.node()))
             .distinct()
             .sorted()
             .map(ColumnFormatter::abbreviateName)
@@ -174,7 +166,7 @@ final class StatusHeadline {
 
   private static String describeFault(
       String name, boolean isLeader, boolean witness, ComponentReadiness problem) {
-    String subject = problem.componentName();
+    String subject = problem.subject();
     if (witness || subject.equals(MemberReadiness.CLUSTER)) {
       return name + " reports a fault.";
     }
@@ -183,7 +175,7 @@ final class StatusHeadline {
     }
     return "The leader "
         + name
-        + switch (problem.failoverImpact()) {
+        + switch (problem.impact()) {
           case "delay" -> " is still catching up.";
           case "outage" -> " is not ready to serve clients, so their requests may fail.";
           case "not-replicated" -> " serves clients, but does not replicate all changes.";

@@ -3,10 +3,11 @@ package io.ssyncd.ctl.view;
 import io.ssyncd.cli.BalancerSummary;
 import io.ssyncd.cli.ReadinessSummary;
 import io.ssyncd.cli.StatusSummary;
-import io.ssyncd.cli.response.IngestStatusView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.StatusResponse.IngestStatusView;
 import io.ssyncd.cli.response.StatusResponse.KeepalivedStatus;
+import io.ssyncd.cli.response.StatusResponse.Leadership;
 import io.ssyncd.cli.response.StatusResponse.StandbySyncStatus;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
@@ -19,7 +20,7 @@ import java.time.format.DateTimeParseException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
+import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
@@ -57,9 +58,11 @@ public final class StatusText {
   public static String format(
       DaemonResponse response, Instant now, int maxRows, Verbosity verbosity) {
     boolean verbose = verbosity == Verbosity.VERBOSE;
-    StatusResponse status = new StatusResponse(response.result());
+    StatusResponse status = response.as(StatusResponse.class);
     StatusText text = new StatusText(status, now, maxRows);
-    text.out.append(WordWrapper.wrap("", "  ", StatusHeadline.format(response))).append('\n');
+    text.out
+        .append(WordWrapper.wrap("", "  ", StatusHeadline.format(status, response.exitCode())))
+        .append('\n');
     text.appendSummary();
     if (verbose) {
       text.appendRaftAndKeepalivedDetails();
@@ -82,8 +85,7 @@ public final class StatusText {
   }
 
   private void appendSummary() {
-    appendLabeledLine(
-        "Member  ", ColumnFormatter.abbreviate(status.memberName(), 24) + " (this host)");
+    appendLabeledLine("Member  ", ColumnFormatter.abbreviate(status.node(), 24) + " (this host)");
     appendLabeledLine(
         "Leader  ", StatusSummary.describeLeader(status, ColumnFormatter::abbreviateName));
     appendVipHolder(status.keepalived());
@@ -97,7 +99,7 @@ public final class StatusText {
     appendLabeledLine(
         "Records ",
         StatusSummary.describeReplicaConsistency(status, ColumnFormatter::abbreviateName));
-    status.ingestStatuses().forEach(this::appendSums);
+    status.sources().forEach(this::appendSums);
     ProbeText.summarise(status.probes(), maxRows)
         .forEach(line -> appendLabeledLine("Probe   ", line));
     if (!status.fileSetSummaries().isEmpty()) {
@@ -108,7 +110,7 @@ public final class StatusText {
         .sharedDirectories()
         .forEach(set -> appendLabeledLine("Shared  ", DirectoryText.formatSummary(set)));
     status.datasets().forEach(set -> appendLabeledLine("Dataset ", DatasetText.formatSummary(set)));
-    if (!status.membersAwaitingUpgrade().isEmpty()) {
+    if (!status.awaited().isEmpty()) {
       appendLabeledLine(
           "Upgrade ",
           StatusSummary.describeMembersAwaitingUpgrade(status, ColumnFormatter::abbreviateName));
@@ -135,7 +137,7 @@ public final class StatusText {
       appendLabeledLine(
           "Served  ",
           status.members().stream()
-              .filter(member -> !member.isWitness())
+              .filter(member -> !member.witness())
               .limit(maxRows)
               .map(
                   member ->
@@ -147,42 +149,48 @@ public final class StatusText {
   }
 
   private String formatLastServed(MemberView member) {
-    boolean ingests = member.lifecycleState().equals("INGESTING");
+    boolean ingests = member.state().orElse("").equals("INGESTING");
     return member
         .lastServed()
-        .map(time -> Duration.between(time, now))
+        .map(time -> Duration.between(Instant.parse(time), now))
         .map(age -> ingests && age.compareTo(SERVING_NOW) < 0 ? "now" : TimeText.formatAgo(age))
         .orElse("not on record");
   }
 
   private void appendRaftAndKeepalivedDetails() {
     appendLabeledLine(
-        "State   ",
-        status.raftRole() + ", " + status.lifecycleState() + formatTimeInCurrentState());
+        "State   ", status.role() + ", " + status.state() + formatTimeInCurrentState());
     appendLabeledLine(
         "Raft    ",
         "term "
             + status.term()
             + ", epoch "
-            + status.leaderEpoch()
+            + status.epoch()
             + ", commit index "
             + status.commitIndex()
             + ", applied index "
             + status.appliedIndex());
-    status.clusterIdentity().ifPresent(id -> appendLabeledLine("Cluster ", "identity " + id));
-    status.leadershipRule().ifPresent(rule -> appendLabeledLine("Rule    ", rule));
+    status
+        .extras()
+        .clusterIdentity()
+        .ifPresent(id -> appendLabeledLine("Cluster ", "identity " + id));
+    Leadership leadership = status.leadership();
+    leadership
+        .rule()
+        .ifPresent(
+            rule -> appendLabeledLine("Rule    ", rule + ": " + leadership.why().orElse("")));
     KeepalivedStatus keepalived = status.keepalived();
-    for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
+    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
       appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
     }
-    if (keepalived.hasTrackFileValue()) {
+    if (keepalived.track().isPresent()) {
       appendLabeledLine(
-          "Track   ", keepalived.trackFileValue() + ": " + keepalived.reasonForTrackFileValue());
+          "Track   ", keepalived.track().get() + ": " + keepalived.trackWhy().orElse(""));
     }
   }
 
   private String formatTimeInCurrentState() {
-    String since = status.lastStateChangeTime();
+    String since = status.stateSince();
     try {
       Duration age = Duration.between(Instant.parse(since), now);
       return " since "
@@ -204,7 +212,7 @@ public final class StatusText {
    * monitor a VIP.
    */
   private void appendVipHolder(KeepalivedStatus keepalived) {
-    String local = keepalived.vipLocation();
+    String local = keepalived.vip();
     List<String> holders = new ArrayList<>();
     for (MemberView member : status.members()) {
       boolean holds =
@@ -237,10 +245,10 @@ public final class StatusText {
    * keepalived fault.
    */
   private static String describeKeepalivedFault(KeepalivedStatus keepalived) {
-    if (keepalived.trackFileValue() <= TRACK_FAULT) {
-      return "; ssyncd keeps the VIP off this host: " + keepalived.reasonForTrackFileValue();
+    if (keepalived.track().orElse(0) <= TRACK_FAULT) {
+      return "; ssyncd keeps the VIP off this host: " + keepalived.trackWhy().orElse("");
     }
-    for (Map.Entry<String, String> each : keepalived.vrrpInstanceStates().entrySet()) {
+    for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
       if (each.getValue().equals("FAULT")) {
         return "; keepalived on this host reports FAULT for " + each.getKey();
       }
@@ -249,7 +257,7 @@ public final class StatusText {
   }
 
   private boolean isSelf(MemberView member) {
-    return member.name().equals(status.memberName());
+    return member.name().equals(status.node());
   }
 
   private void appendMemberTable() {
@@ -281,8 +289,8 @@ public final class StatusText {
     if (isSelf(member)) {
       return "(this host)";
     }
-    OptionalLong ms = member.millisSinceLastContact();
-    return ms.isPresent() ? TimeText.formatAgo(Duration.ofMillis(ms.getAsLong())) : "-";
+    Optional<Long> ms = member.details().flatMap(MemberView.Details::lastContactMs);
+    return ms.isPresent() ? TimeText.formatAgo(Duration.ofMillis(ms.get())) : "-";
   }
 
   private void appendLogPositionTable() {
@@ -298,9 +306,9 @@ public final class StatusText {
       if (rows++ < maxRows) {
         grid.addRow(
             member.name(),
-            member.lifecycleState(),
+            member.state().orElse("-"),
             MembersText.numberOrDash(member.appliedIndex()),
-            MembersText.lagOrDash(member, member.lagInLogEntries()),
+            MembersText.lagOrDash(member, member.lagEntries()),
             MembersText.lagOrDash(member, member.lagMs()));
       }
     }
@@ -313,15 +321,15 @@ public final class StatusText {
    * get a line. In verbose mode, all of them are listed with their lag.
    */
   private void appendStandbySyncStatus(boolean verbose) {
-    for (StandbySyncStatus sink : status.standbySyncStatuses()) {
-      boolean paused = sink.isPaused();
-      String lag = sink.lagInLogEntries() + " log entries behind";
+    for (StandbySyncStatus sink : status.extras().materialise().sinks()) {
+      boolean paused = sink.paused().isPresent();
+      String lag = sink.lagEntries() + " log entries behind";
       String text =
           "Standby sync of "
               + FarmAndTableStatusText.formatFarmOrTableName(sink)
               + " is "
               + (paused
-                  ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.pauseReason()
+                  ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.paused().get()
                   : lag + ".");
       if (paused || verbose) {
         out.append(WordWrapper.wrap("", "  ", text));

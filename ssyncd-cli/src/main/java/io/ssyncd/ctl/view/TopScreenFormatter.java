@@ -5,10 +5,11 @@ import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.FarmOrTable;
 import io.ssyncd.cli.response.FarmOrTableRecordCount;
-import io.ssyncd.cli.response.IngestStatusView;
+import io.ssyncd.cli.response.LeaderChangeView;
 import io.ssyncd.cli.response.MemberView;
+import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.cli.response.TopResponse;
-import io.ssyncd.cli.response.TopResponse.LeaderChangeView;
+import io.ssyncd.cli.response.TopResponse.FeedView;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
 import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
@@ -19,6 +20,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Formats one screen of {@code ssyncdctl top} for 80 columns. The largest farms and backends come
@@ -51,7 +53,7 @@ public final class TopScreenFormatter {
     String failovers = text.formatRecentLeaderChangeList();
     int left = availableLineCount - text.usedLineCount() - (int) failovers.lines().count() - 2;
     List<TopScreenRow> feeds = text.buildRowsSortedByRecordCount();
-    int backends = top.recordCountsPerBackend().size();
+    int backends = top.backends().size();
     int half = Math.max(MIN_ROWS, left / 2 - 2);
     int feedRows = Math.min(feeds.size(), Math.max(half, left - backends - 4));
     text.appendFarmAndTableList(feeds, feedRows);
@@ -74,11 +76,11 @@ public final class TopScreenFormatter {
   private void appendHeader() {
     appendLine(
         "ssyncd "
-            + ColumnFormatter.abbreviate(top.memberName(), 20)
+            + ColumnFormatter.abbreviate(top.node(), 20)
             + "  "
-            + TimeText.formatTimestamp(top.sampledAt())
+            + TimeText.formatTimestamp(top.at())
             + "  "
-            + top.lifecycleState()
+            + top.state()
             + ", term "
             + top.term());
     appendLine("Leader " + StatusSummary.describeLeader(top, ColumnFormatter::abbreviateName));
@@ -98,7 +100,7 @@ public final class TopScreenFormatter {
     List<WarningView> warnings = top.warnings();
     if (!warnings.isEmpty()) {
       List<String> codes = new ArrayList<>();
-      warnings.forEach(warning -> codes.add(warning.warningCode()));
+      warnings.forEach(warning -> codes.add(warning.code()));
       appendLine("Warnings: " + StatusSummary.joinNames(codes.stream().distinct().toList()));
     }
   }
@@ -123,10 +125,10 @@ public final class TopScreenFormatter {
         grid.addRow(
             member.name(),
             MembersText.roleLabel(member),
-            member.lifecycleState(),
+            member.state().orElse("-"),
             member.reachable() ? "yes" : "NO",
             MembersText.numberOrDash(member.appliedIndex()),
-            MembersText.lagOrDash(member, member.lagInLogEntries()),
+            MembersText.lagOrDash(member, member.lagEntries()),
             MembersText.lagOrDash(member, member.lagMs()));
       }
     }
@@ -140,24 +142,21 @@ public final class TopScreenFormatter {
    * One row of the {@code ssyncdctl top} screen, for one Pound farm, xt_recent table or nftables
    * map.
    *
-   * @param ingestStatus the status of reading changes from the local Pound or kernel; an empty
-   *     placeholder if this member reports none
+   * @param ingestStatus the status of reading changes from the local Pound or kernel; null if this
+   *     member reports none
    */
-  private record TopScreenRow(FarmOrTable scope, long recordCount, IngestStatusView ingestStatus) {}
+  private record TopScreenRow(
+      FarmOrTable scope, long recordCount, @Nullable FeedView ingestStatus) {}
 
   private List<TopScreenRow> buildRowsSortedByRecordCount() {
-    Map<String, IngestStatusView> feeds = new HashMap<>();
-    top.ingestStatuses().forEach(feed -> feeds.put(ReplicationRates.formatRowLabel(feed), feed));
+    Map<String, FeedView> feeds = new HashMap<>();
+    top.feeds().forEach(feed -> feeds.put(ReplicationRates.formatRowLabel(feed), feed));
     List<TopScreenRow> all = new ArrayList<>();
-    for (FarmOrTableRecordCount scope : top.recordCountsPerFarmOrTable()) {
-      IngestStatusView feed = feeds.remove(ReplicationRates.formatRowLabel(scope));
-      all.add(
-          new TopScreenRow(
-              scope,
-              scope.recordCount(),
-              feed == null ? IngestStatusView.placeholderForMissingStatus() : feed));
+    for (FarmOrTableRecordCount scope : top.scopes()) {
+      FeedView feed = feeds.remove(ReplicationRates.formatRowLabel(scope));
+      all.add(new TopScreenRow(scope, scope.records(), feed));
     }
-    for (IngestStatusView feed : feeds.values()) {
+    for (FeedView feed : feeds.values()) {
       all.add(
           new TopScreenRow(
               feed,
@@ -174,8 +173,8 @@ public final class TopScreenFormatter {
 
   private long totalRecordsOfKind(String kind) {
     long total = 0;
-    for (FarmOrTableRecordCount scope : top.recordCountsPerFarmOrTable()) {
-      total += scope.kind().equals(kind) ? scope.recordCount() : 0;
+    for (FarmOrTableRecordCount scope : top.scopes()) {
+      total += scope.kind().equals(kind) ? scope.records() : 0;
     }
     return total;
   }
@@ -186,7 +185,9 @@ public final class TopScreenFormatter {
    */
   private static String headingForBackendColumn(List<RecordCountPerBackend> backends) {
     long marks =
-        backends.stream().filter(backend -> backend.nftElementValue().startsWith("0x")).count();
+        backends.stream()
+            .filter(backend -> backend.location().nftElementValue().startsWith("0x"))
+            .count();
     return marks == 0 ? "BACKEND" : marks == backends.size() ? "MARK" : "BACKEND OR MARK";
   }
 
@@ -202,18 +203,14 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("INGEST", 7),
             TextGrid.rightAlignedColumn("EVENTS/S", 12));
     for (TopScreenRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
-      IngestStatusView feed = row.ingestStatus();
-      boolean hasSourceStatus = feed.hasConnectionStatus();
+      FeedView feed = row.ingestStatus();
+
       grid.addRow(
           FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
           row.recordCount(),
-          !hasSourceStatus ? "" : feed.isPoundOrKernelReachable() ? "up" : "DOWN",
-          !hasSourceStatus
-              ? ""
-              : feed.isReplicatingLocalChanges()
-                  ? "yes"
-                  : feed.isReplicationEnabled() ? "no" : "stopped",
-          hasSourceStatus
+          feed == null ? "" : feed.connected() ? "up" : "DOWN",
+          feed == null ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
+          feed != null
               ? ReplicationRates.formatRate(
                   rates
                       .eventsPerSecondByFarmOrTable()
@@ -225,7 +222,7 @@ public final class TopScreenFormatter {
   }
 
   private void appendBackendTable(int maxRows) {
-    List<RecordCountPerBackend> backends = top.recordCountsPerBackend();
+    List<RecordCountPerBackend> backends = top.backends();
     if (backends.isEmpty()) {
       return;
     }
@@ -237,7 +234,8 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn(headingForBackendColumn(backends), 24),
             TextGrid.rightAlignedColumn("RECORDS", 8));
     int rows = 0;
-    for (RecordCountPerBackend backend : backends) {
+    for (RecordCountPerBackend count : backends) {
+      RecordView backend = count.location();
       if (rows++ < maxRows) {
         grid.addRow(
             backend.scope(),
@@ -248,11 +246,11 @@ public final class TopScreenFormatter {
                     ? SessionLocationText.serviceLabel(backend)
                     : "not on this host",
             SessionLocationText.backendLabel(backend),
-            backend.sessionCount());
+            count.sessions());
       }
     }
     out.append(grid);
-    appendOmittedRowCount(rows - maxRows + top.omittedBackendCount());
+    appendOmittedRowCount(rows - maxRows + top.moreBackends());
   }
 
   private void appendOmittedRowCount(long count) {
@@ -264,7 +262,7 @@ public final class TopScreenFormatter {
   private String formatRecentLeaderChangeList() {
     StringBuilder text = new StringBuilder();
     int rows = 0;
-    for (LeaderChangeView change : top.leaderChanges()) {
+    for (LeaderChangeView change : top.failovers()) {
       if (rows++ < MAX_FAILOVERS) {
         text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
         text.append(
@@ -277,15 +275,11 @@ public final class TopScreenFormatter {
   }
 
   private static String formatLeaderChange(LeaderChangeView change) {
-    String from = change.hasPreviousLeader() ? change.previousLeader() + " -> " : "";
-    return TimeText.formatTimestamp(change.changedAt())
+    String from = change.from().map(leader -> leader + " -> ").orElse("");
+    return TimeText.formatTimestamp(change.at())
         + "  "
-        + ColumnFormatter.abbreviate(from + change.newLeader(), 24)
-        + (change.millisWithoutLeader() > 0
-            ? ", no leader for " + change.millisWithoutLeader() + " ms"
-            : "")
-        + (change.isIngestStartDelayKnown()
-            ? ", ready after " + change.ingestStartDelayMillis() + " ms"
-            : "");
+        + ColumnFormatter.abbreviate(from + change.to(), 24)
+        + (change.leaderlessMs() > 0 ? ", no leader for " + change.leaderlessMs() + " ms" : "")
+        + change.ingestingMs().map(ms -> ", ready after " + ms + " ms").orElse("");
   }
 }

@@ -33,7 +33,7 @@ final class WarningsText {
       warnings.add(warning);
       // Prefer the advice that the daemon sent, because the daemon may be newer than ssyncdctl and
       // know more warning codes. Fall back to the built-in advice, because ssyncd 1.0.0 sends none.
-      advice.putIfAbsent(warning, each.suggestedFixOrDefault(WarningCatalogue.adviceFor(warning)));
+      advice.putIfAbsent(warning, each.advice().orElse(WarningCatalogue.adviceFor(warning)));
     }
     StringBuilder out = new StringBuilder("\n");
     for (List<Warning> group : WarningGroups.groupByCause(warnings)) {

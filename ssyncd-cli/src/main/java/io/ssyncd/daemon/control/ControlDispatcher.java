@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -59,23 +59,23 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    * @param quit starts the daemon's shutdown without blocking
    */
   public ControlDispatcher(SyncNode node, Runnable quit) {
-    this(node, quit, Map.of(), Duration.ZERO);
+    this(node, quit, () -> ServiceSummaries.NONE, Duration.ZERO);
   }
 
   /**
-   * Creates a dispatcher that adds extra fields to the response to {@code ssyncdctl status}.
+   * Creates a dispatcher for a daemon with optional services.
    *
    * @param quit starts the daemon's shutdown without blocking
-   * @param more maps the name of each extra JSON field to the supplier of its value
+   * @param services supplies their part of the response to {@code status}
    * @param extraHandoverTime the extra time that a leadership transfer may take; see {@link
    *     OptionalServiceControl#extraTimeForLeadershipTransfer}
    */
   public ControlDispatcher(
       SyncNode node,
       Runnable quit,
-      Map<String, Supplier<JsonNode>> more,
+      Supplier<ServiceSummaries> services,
       Duration extraHandoverTime) {
-    register(new StatusHandlers(node, more).handlersByName());
+    register(new StatusHandlers(node, services).handlersByName());
     register(new MembershipHandlers(node).handlersByCommand());
     register(new RecordQueryHandlers(node).handlersByName());
     register(new ReplicationStartStopHandlers(node).handlersByCommand());

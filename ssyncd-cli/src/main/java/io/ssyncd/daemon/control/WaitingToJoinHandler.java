@@ -2,15 +2,17 @@ package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.control.json.StatusJson;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.Map;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -69,8 +71,8 @@ public final class WaitingToJoinHandler implements ControlRequestDispatcher {
   }
 
   /**
-   * Returns a status document in the regular JSON format, with placeholder values because no
-   * cluster state is known.
+   * Returns some of the fields of a {@link StatusResponse}, with placeholder values because no
+   * cluster state is known. The other fields stay absent, as in earlier releases.
    */
   private ObjectNode buildPlaceholderStatus() {
     ObjectNode node = JSON.objectNode().put("version", 1).put("node", name);
@@ -79,15 +81,14 @@ public final class WaitingToJoinHandler implements ControlRequestDispatcher {
     node.put("term", 0).put("epoch", 0).put("quorum", false).put("inSync", false);
     node.put("commitIndex", 0).put("appliedIndex", 0).putNull("digest");
     node.putArray("members");
-    ObjectNode sessions = node.putObject("sessions");
-    StatusJson.alwaysReportedRecordKinds().forEach(sessions::putObject);
+    node.set("sessions", ResponseJson.writeValue(StatusResponse.groupByKind(Map.of())));
     node.putArray("sinks");
     node.putArray("sources");
     node.putArray("queues");
     Warning warning =
         WarningSubjectNames.withDefaultMemberAndSubject(
             new Warning(warningCode, waitReason.get()), name);
-    node.putArray("warnings").add(WarningsJson.encode(warning));
+    node.putArray("warnings").add(ResponseJson.write(WarningView.of(warning)));
     return node;
   }
 }

@@ -1,9 +1,8 @@
 package io.ssyncd.daemon.data;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.cli.response.DataStatusResponse;
-import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.DatasetMetricsCollector;
@@ -45,13 +44,8 @@ final class DatasetControlAndMonitoring implements OptionalServiceControl {
   }
 
   @Override
-  public String statusFieldName() {
-    return "data";
-  }
-
-  @Override
-  public JsonNode statusJson() {
-    return ResponseJson.writeValue(DataStatusResponse.of(sets.status()).sets());
+  public ServiceSummaries addSummary(ServiceSummaries others) {
+    return others.withData(DataStatusResponse.of(sets.status()).sets());
   }
 
   @Override

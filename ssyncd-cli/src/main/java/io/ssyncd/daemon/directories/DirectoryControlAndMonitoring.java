@@ -1,9 +1,8 @@
 package io.ssyncd.daemon.directories;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.cli.response.DirectoryStatusResponse.DirectorySummary;
-import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
@@ -81,14 +80,8 @@ public final class DirectoryControlAndMonitoring implements OptionalServiceContr
   }
 
   @Override
-  public String statusFieldName() {
-    return "directories";
-  }
-
-  @Override
-  public JsonNode statusJson() {
-    return ResponseJson.writeValue(
-        directories.status().stream().map(DirectorySummary::of).toList());
+  public ServiceSummaries addSummary(ServiceSummaries others) {
+    return others.withDirectories(directories.status().stream().map(DirectorySummary::of).toList());
   }
 
   @Override

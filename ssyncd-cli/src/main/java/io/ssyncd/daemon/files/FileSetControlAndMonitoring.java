@@ -1,9 +1,8 @@
 package io.ssyncd.daemon.files;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.cli.response.FilesStatusResponse.FileSetSummary;
-import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.FileSetMetricsCollector;
@@ -67,13 +66,8 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
   }
 
   @Override
-  public String statusFieldName() {
-    return "files";
-  }
-
-  @Override
-  public JsonNode statusJson() {
-    return ResponseJson.writeValue(sets.status().stream().map(FileSetSummary::of).toList());
+  public ServiceSummaries addSummary(ServiceSummaries others) {
+    return others.withFiles(sets.status().stream().map(FileSetSummary::of).toList());
   }
 
   /**

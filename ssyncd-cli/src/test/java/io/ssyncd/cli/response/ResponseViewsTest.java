@@ -15,31 +15,34 @@ class ResponseViewsTest {
 
   @Test
   void missingStatusFieldsHaveDefaults() throws IOException {
-    StatusResponse status = new StatusResponse(json("{}"));
+    StatusResponse status = ResponseJson.read(json("{}"), StatusResponse.class);
     assertThat(status.leader()).isEmpty();
     assertThat(status.term()).isZero();
-    assertThat(status.hasQuorum()).isFalse();
-    assertThat(status.lastStateChangeTime()).isEqualTo("-");
+    assertThat(status.quorum()).isFalse();
+    assertThat(status.stateSince()).isEmpty();
     assertThat(status.members()).isEmpty();
-    assertThat(status.standbySyncStatuses()).isEmpty();
-    assertThat(status.replicatedRecordCounts()).isEmpty();
-    assertThat(status.keepalived().vipLocation()).isEqualTo("unwatched");
-    assertThat(status.localWriteStatusAt(3).hasLastWriteError()).isFalse();
+    assertThat(status.extras().materialise().sinks()).isEmpty();
+    assertThat(status.sessions()).isEmpty();
+    assertThat(status.keepalived().vip()).isEqualTo("unwatched");
+    assertThat(status.datasets()).isEmpty();
   }
 
   @Test
   void memberDefaultsToVoterWhenOlderDaemonOmitsFields() throws IOException {
-    MemberView member = new MemberView(json("{'name':'lb1','state':null,'lagMs':null}"));
+    MemberView member =
+        ResponseJson.read(json("{'name':'lb1','state':null,'lagMs':null}"), MemberView.class);
     assertThat(member.isVoter()).isTrue();
-    assertThat(member.hasReadinessReport()).isFalse();
-    assertThat(member.readinessReport().readinessPerComponent()).isEmpty();
-    assertThat(member.lifecycleState()).isEqualTo("-");
+    assertThat(member.readiness()).isEmpty();
+    assertThat(member.readinessPerComponent()).isEmpty();
+    assertThat(member.state()).isEmpty();
     assertThat(member.lagMs()).isEmpty();
   }
 
   @Test
   void doesNotMistakeJsonNullLeaderForMemberNamedNull() throws IOException {
-    ClusterView cluster = new ClusterView(json("{'leader':null,'members':[{'name':'null'}]}"));
+    ClusterView cluster =
+        ResponseJson.read(
+            json("{'leader':null,'members':[{'name':'null'}]}"), StatusResponse.class);
     assertThat(cluster.isLeader(cluster.members().get(0))).isFalse();
   }
 

@@ -6,8 +6,8 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.StatusSummary;
-import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.TopResponse;
@@ -176,7 +176,7 @@ class LayoutsTest {
   }
 
   private static String headline(ObjectNode status, int exit) {
-    return StatusHeadline.format(new DaemonResponse(exit, status));
+    return StatusHeadline.format(ResponseJson.read(status, StatusResponse.class), exit);
   }
 
   @Test
@@ -305,7 +305,9 @@ class LayoutsTest {
   @Test
   void longAddressesAreNotCut() {
     String address = "[2001:db8:1234:5678:9abc:def0:1234:5678]:65535";
-    assertThat(MembersText.format(new ClusterView(extremeStatus()).members())).contains(address);
+    assertThat(
+            MembersText.format(ResponseJson.read(extremeStatus(), StatusResponse.class).members()))
+        .contains(address);
     assertThat(text(extremeStatus(), ExitCode.DEGRADED)).contains(address);
   }
 
@@ -321,8 +323,10 @@ class LayoutsTest {
     top.putArray("backends").addObject().put("scope", "ip a b").put("data", "0x200");
     assertThat(
             TopScreenFormatter.format(
-                new TopResponse(top),
-                ReplicationRates.betweenSamples(new TopResponse(top), new TopResponse(top)),
+                ResponseJson.read(top, TopResponse.class),
+                ReplicationRates.betweenSamples(
+                    ResponseJson.read(top, TopResponse.class),
+                    ResponseJson.read(top, TopResponse.class)),
                 24))
         .containsPattern("nft \\(all maps\\) +100 ")
         .contains(" MARK ");
@@ -358,12 +362,12 @@ class LayoutsTest {
   void statusWarnsThatFailoverMayLoseWritesWhenDatasetsExist() {
     ObjectNode status = healthyStatus(3, 1);
     status.path("members").forEach(member -> ((ObjectNode) member).putObject("readiness"));
-    assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
+    assertThat(StatusHeadline.format(ResponseJson.read(status, StatusResponse.class), ExitCode.OK))
         .doesNotContain("datasets lose");
 
     status.putArray("data").addObject().put("name", "www");
 
-    assertThat(StatusHeadline.format(new DaemonResponse(ExitCode.OK, status)))
+    assertThat(StatusHeadline.format(ResponseJson.read(status, StatusResponse.class), ExitCode.OK))
         .contains("datasets lose");
   }
 
@@ -386,7 +390,8 @@ class LayoutsTest {
             NOW,
             Integer.MAX_VALUE,
             Verbosity.VERBOSE));
-    assertFits80Columns(MembersText.format(new ClusterView(status).members()));
+    assertFits80Columns(
+        MembersText.format(ResponseJson.read(status, StatusResponse.class).members()));
     String some = text(status, ExitCode.OK);
     assertThat(some)
         .contains("and 15 more; see ssyncdctl members", "more; see ssyncdctl status --all");
@@ -398,21 +403,24 @@ class LayoutsTest {
     ObjectNode three = healthyStatus(3, 0);
     ((ObjectNode) three.path("members").get(2)).put("reachable", false);
     three.put("inSync", false);
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(three)))
+    assertThat(StatusSummary.describeQuorum(ResponseJson.read(three, StatusResponse.class)))
         .startsWith("AT RISK: 2 of 3");
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(three), ColumnFormatter::abbreviateName))
+                ResponseJson.read(three, StatusResponse.class), ColumnFormatter::abbreviateName))
         .isEqualTo("NOT IN SYNC: cannot reach lb3");
 
     ((ObjectNode) three.path("members").get(1)).put("reachable", false);
     three.put("quorum", false).putNull("leader");
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(three))).startsWith("LOST: 1 of 3");
+    assertThat(StatusSummary.describeQuorum(ResponseJson.read(three, StatusResponse.class)))
+        .startsWith("LOST: 1 of 3");
     assertThat(
             StatusSummary.describeLeader(
-                new StatusResponse(three), ColumnFormatter::abbreviateName))
+                ResponseJson.read(three, StatusResponse.class), ColumnFormatter::abbreviateName))
         .startsWith("NONE");
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthyStatus(2, 0))))
+    assertThat(
+            StatusSummary.describeQuorum(
+                ResponseJson.read(healthyStatus(2, 0), StatusResponse.class)))
         .startsWith("AT RISK");
     ObjectNode inMaintenance = healthyStatus(3, 0);
     for (String name : new String[] {"lb2", "lb3"}) {
@@ -423,10 +431,12 @@ class LayoutsTest {
           .putObject("fields")
           .put("member", name);
     }
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(inMaintenance)))
+    assertThat(StatusSummary.describeQuorum(ResponseJson.read(inMaintenance, StatusResponse.class)))
         .startsWith("AT RISK")
         .endsWith("2 in maintenance mode");
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(healthyStatus(5, 0))))
+    assertThat(
+            StatusSummary.describeQuorum(
+                ResponseJson.read(healthyStatus(5, 0), StatusResponse.class)))
         .endsWith("; 2 more members may fail");
   }
 
@@ -437,7 +447,7 @@ class LayoutsTest {
     ((ObjectNode) status.path("members").get(2)).put("reachable", false);
 
     assertThat(text(status, ExitCode.OK)).containsPattern("lb3 .* UNREACHABLE +- ");
-    assertThat(MembersText.format(new ClusterView(status).members()))
+    assertThat(MembersText.format(ResponseJson.read(status, StatusResponse.class).members()))
         .containsPattern("lb3 .* NO +912 +- +- ");
   }
 
@@ -448,7 +458,7 @@ class LayoutsTest {
 
     assertThat(
             StatusSummary.describeReplicaConsistency(
-                new StatusResponse(status), ColumnFormatter::abbreviateName))
+                ResponseJson.read(status, StatusResponse.class), ColumnFormatter::abbreviateName))
         .contains("lb2")
         .doesNotContain("NOT IN SYNC");
   }
@@ -503,7 +513,8 @@ class LayoutsTest {
     ReplicationRates rates =
         new ReplicationRates(Duration.ofSeconds(2), 1e12, 1e12, new HashMap<>());
     for (int lines : new int[] {24, 50, 1000}) {
-      String text = TopScreenFormatter.format(new TopResponse(top), rates, lines);
+      String text =
+          TopScreenFormatter.format(ResponseJson.read(top, TopResponse.class), rates, lines);
       assertFits80Columns(text);
       assertThat(text).contains("LEADER CHANGES", "after 820 ms", "BACKEND");
       if (lines >= 30) {
@@ -533,9 +544,10 @@ class LayoutsTest {
     later.put("at", NOW.plusSeconds(2).toString()).put("appliedIndex", 932);
     ((ObjectNode) later.path("feeds").get(0)).put("events", 32);
     ReplicationRates rates =
-        ReplicationRates.betweenSamples(new TopResponse(top), new TopResponse(later));
+        ReplicationRates.betweenSamples(
+            ResponseJson.read(top, TopResponse.class), ResponseJson.read(later, TopResponse.class));
 
-    String text = TopScreenFormatter.format(new TopResponse(later), rates, 24);
+    String text = TopScreenFormatter.format(ResponseJson.read(later, TopResponse.class), rates, 24);
     assertThat(text.lines()).hasSizeLessThanOrEqualTo(24);
     assertThat(text)
         .contains("10.0 log entries")
@@ -553,7 +565,9 @@ class LayoutsTest {
     after.putArray("feeds");
 
     assertThat(
-            ReplicationRates.betweenSamples(new TopResponse(before), new TopResponse(after))
+            ReplicationRates.betweenSamples(
+                    ResponseJson.read(before, TopResponse.class),
+                    ResponseJson.read(after, TopResponse.class))
                 .logEntriesPerSecond())
         .isZero();
   }

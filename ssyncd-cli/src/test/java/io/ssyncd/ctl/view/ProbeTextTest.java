@@ -3,6 +3,7 @@ package io.ssyncd.ctl.view;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.StatusResponse;
 import org.junit.jupiter.api.Test;
 
@@ -18,7 +19,8 @@ class ProbeTextTest {
           {"probe": "shop", "member": "lb1", "state": "failing", "detail": "status 503"},
           {"probe": "shop", "member": "lb2", "state": "not-ready", "detail": "no response"}]}
         """;
-    StatusResponse status = new StatusResponse(new ObjectMapper().readTree(json));
+    StatusResponse status =
+        ResponseJson.read(new ObjectMapper().readTree(json), StatusResponse.class);
     assertThat(ProbeText.summarise(status.probes(), 2))
         .containsExactly(
             "farm passes on lb1; is unchecked on lb2, lb3 (only on the VIP)",

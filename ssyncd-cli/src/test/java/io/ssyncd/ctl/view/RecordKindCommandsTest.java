@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.ctl.Main;
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
@@ -112,7 +113,10 @@ class RecordKindCommandsTest {
     }
     assertThat(
             FarmAndTableStatusText.format(
-                new StatusResponse(status), Instant.EPOCH, 10, Verbosity.VERBOSE))
+                ResponseJson.read(status, StatusResponse.class),
+                Instant.EPOCH,
+                10,
+                Verbosity.VERBOSE))
         .contains("\nhttp * ", "recent (all tables) ", "nft (all maps) ", "custom (all tables) ");
   }
 

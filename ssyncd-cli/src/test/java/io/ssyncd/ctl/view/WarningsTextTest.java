@@ -6,9 +6,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.cli.StatusSummary;
-import io.ssyncd.cli.WarningsJson;
-import io.ssyncd.cli.response.ClusterView;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
 import java.util.List;
@@ -34,7 +34,7 @@ class WarningsTextTest {
             warning("nft-map-missing", "no set backends", "lb1", "nft"),
             warning("not-ready", "lb2 is not ready", "lb2", "nft"));
 
-    assertThat(render(WarningsJson.encode(warnings)))
+    assertThat(render(ResponseJson.writeValue(warnings.stream().map(WarningView::of).toList())))
         .isEqualTo(
             """
 
@@ -80,20 +80,26 @@ class WarningsTextTest {
 
     assertThat(
             StatusSummary.describeQuorum(
-                new StatusResponse(json(status.formatted(",'fields':{'member':'b'}")))))
+                ResponseJson.read(
+                    json(status.formatted(",'fields':{'member':'b'}")), StatusResponse.class)))
         .endsWith("1 in maintenance mode");
     assertThat(
             StatusSummary.describeQuorum(
-                new StatusResponse(json(status.formatted(",'fields':{'member':'c'}")))))
+                ResponseJson.read(
+                    json(status.formatted(",'fields':{'member':'c'}")), StatusResponse.class)))
         .doesNotContain("maintenance");
-    assertThat(StatusSummary.describeQuorum(new StatusResponse(json(status.formatted("")))))
+    assertThat(
+            StatusSummary.describeQuorum(
+                ResponseJson.read(json(status.formatted("")), StatusResponse.class)))
         .as("a 1.0.0 daemon sends no fields")
         .endsWith("1 in maintenance mode");
   }
 
   private static String render(JsonNode warnings) {
     return WarningsText.format(
-        new ClusterView(JsonNodeFactory.instance.objectNode().set("warnings", warnings))
+        ResponseJson.read(
+                JsonNodeFactory.instance.objectNode().set("warnings", warnings),
+                StatusResponse.class)
             .warnings());
   }
 }

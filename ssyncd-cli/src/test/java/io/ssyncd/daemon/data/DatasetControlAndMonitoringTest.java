@@ -8,6 +8,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapshot;
 import io.prometheus.metrics.model.snapshots.MetricSnapshot;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -108,7 +110,8 @@ class DatasetControlAndMonitoringTest {
         """;
     assertThat(reply.result.toString()).isEqualTo(json(expected).toString());
     assertThat(reply.exit).isEqualTo(ExitCode.REFUSED);
-    assertThat(part.statusJson()).isEqualTo(reply.result.path("sets"));
+    assertThat(ResponseJson.write(part.addSummary(ServiceSummaries.NONE)).path("data"))
+        .isEqualTo(reply.result.path("sets"));
     assertThat(sendRequest("data-status", "{'set': 'other'}").error)
         .contains("no dataset", "other");
   }

@@ -10,6 +10,7 @@ import io.ssyncd.cli.response.DirectoryResponse.Comparison;
 import io.ssyncd.cli.response.DirectoryResponse.Listing;
 import io.ssyncd.cli.response.DirectoryStatusResponse;
 import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.ctl.view.DirectoryText;
 import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
@@ -133,7 +134,7 @@ class DirectoryCommandsTest {
     assertThat(send("status", "{}", new RecordingReply()).result.toString())
         .contains("\"failed\":1")
         .doesNotContain("img");
-    assertThat(part.statusJson().toString())
+    assertThat(ResponseJson.write(part.addSummary(ServiceSummaries.NONE)).toString())
         .contains("\"failed\":1")
         .doesNotContain("img", "private");
     assertThat(part.controlHandlers().keySet())

@@ -9,6 +9,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
@@ -332,8 +334,9 @@ class FileSetCommandsTest {
     assertThat(sendRequest(VIEWER, "files-status", request()).exit).isZero();
     sets.members = List.of(member("lb1", true, ""), member("lb2", false, "its check: no"));
     assertThat(sendRequest(VIEWER, "files-status", request()).exit).isEqualTo(65);
-    assertThat(part.statusJson().path(0).path("apart").toString()).isEqualTo("[\"lb2\"]");
-    assertThat(part.statusJson().toString()).as("everybody may see it").doesNotContain("check");
+    JsonNode summary = ResponseJson.write(part.addSummary(ServiceSummaries.NONE));
+    assertThat(summary.at("/files/0/apart").toString()).isEqualTo("[\"lb2\"]");
+    assertThat(summary.toString()).as("everybody may see it").doesNotContain("check");
 
     assertThat(sets.receivedCalls).isEmpty();
     sendRequest(VIEWER, "files-status", request().put("verify", true));

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.api;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import io.prometheus.metrics.model.registry.MultiCollector;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StatusPart;
 import java.time.Duration;
@@ -18,14 +18,8 @@ public interface OptionalServiceControl extends StatusPart, AutoCloseable {
 
   MultiCollector metricsCollector();
 
-  /** Returns the name of the JSON status field that holds {@link #statusJson}. */
-  String statusFieldName();
-
-  /**
-   * Returns the service's status. The result appears on the public status page, so it must contain
-   * no sensitive data.
-   */
-  JsonNode statusJson();
+  /** Returns the summaries of the other services, with this service's summary added. */
+  ServiceSummaries addSummary(ServiceSummaries others);
 
   /** Returns the extra time that this service may add to a leadership transfer or a shutdown. */
   default Duration extraTimeForLeadershipTransfer() {

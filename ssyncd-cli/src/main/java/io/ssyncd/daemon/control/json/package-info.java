@@ -1,7 +1,4 @@
-/**
- * Converts a member's status and reports to the JSON that docs/reference/json.md specifies. Start
- * with {@link StatusJson}.
- */
+/** Converts reports to the JSON that docs/reference/json.md specifies. */
 @NullMarked
 package io.ssyncd.daemon.control.json;
 

@@ -2,6 +2,8 @@ package io.ssyncd.daemon.control.status;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.node.Fields;
@@ -55,7 +57,7 @@ final class BackendSessionCounter {
    * @param rows one JSON row per backend for {@code ssyncdctl top}, busiest first
    * @param omittedRowCount the number of omitted rows
    */
-  record SessionCountsPerBackend(List<ObjectNode> rows, long omittedRowCount) {}
+  record SessionCountsPerBackend(List<RecordCountPerBackend> rows, long omittedRowCount) {}
 
   /**
    * Identifies one backend, for which sessions are counted. The fields are the values that the
@@ -130,11 +132,14 @@ final class BackendSessionCounter {
               converter.backendFields(sample));
       sessions.merge(backend, count.sessions, Long::sum);
     }
-    List<ObjectNode> rows =
+    List<RecordCountPerBackend> rows =
         sessions.entrySet().stream()
             .sorted(BUSIEST_FIRST)
             .limit(MAX_ROWS)
-            .map(row -> toJsonRow(row.getKey()).put("sessions", row.getValue()))
+            .map(
+                row ->
+                    new RecordCountPerBackend(
+                        new RecordView(toJsonRow(row.getKey())), row.getValue()))
             .toList();
     return new SessionCountsPerBackend(rows, sessions.size() - rows.size());
   }

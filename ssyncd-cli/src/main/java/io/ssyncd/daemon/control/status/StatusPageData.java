@@ -8,29 +8,30 @@ import io.ssyncd.cli.ClientPath;
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.WarningsJson;
+import io.ssyncd.cli.response.FarmOrTableRecordCount;
+import io.ssyncd.cli.response.LeaderChangeView;
+import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.cli.response.StatusResponse;
+import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
+import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
-import io.ssyncd.daemon.control.json.FailoversJson;
-import io.ssyncd.daemon.control.json.StandbySyncJson;
-import io.ssyncd.daemon.control.json.StatusJson;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberDetails;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningGroups;
-import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
-import java.time.Duration;
 import java.time.Instant;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Supplies the data for the web status page, which anyone with access to the metrics port can read.
@@ -73,29 +74,26 @@ public final class StatusPageData {
   private static final int RECOUNT_PAUSE_FACTOR = 100;
 
   private final SyncNode node;
-  private final Map<String, Supplier<JsonNode>> extraSections;
+  private final Supplier<ServiceSummaries> services;
   private final BackendSessionCounter backends;
   private BackendSessionCounter.SessionCountsPerBackend counted =
       new BackendSessionCounter.SessionCountsPerBackend(List.of(), 0);
   private long countAgainNanos = System.nanoTime();
 
-  /**
-   * @param extraSections additional sections keyed by JSON field name; they must contain no
-   *     sensitive data
-   */
-  public StatusPageData(SyncNode node, Map<String, Supplier<JsonNode>> extraSections) {
+  public StatusPageData(SyncNode node, Supplier<ServiceSummaries> services) {
     this.node = node;
-    this.extraSections = extraSections;
+    this.services = services;
     this.backends = new BackendSessionCounter(node::table, () -> RecordJsonConverter.forNode(node));
   }
 
   public ObjectNode currentStatus() {
-    ObjectNode document = toJsonForPublicStatusPage(node.status());
-    addMemberDetails(document, node.memberDetails());
+    ObjectNode document = toJsonForPublicStatusPage(node.status(), node.memberDetails());
     document.put("cluster", node.cluster());
-    document.set("materialise", StandbySyncJson.toJson(node.followed()));
-    document.set("failovers", FailoversJson.toJson(node.leaderChanges()));
-    extraSections.forEach((field, part) -> document.set(field, part.get()));
+    document.set("materialise", ResponseJson.write(StatusResponse.StandbySync.of(node.followed())));
+    document.set(
+        "failovers",
+        ResponseJson.writeValue(node.leaderChanges().stream().map(LeaderChangeView::of).toList()));
+    document.setAll(ResponseJson.write(services.get()));
     return document;
   }
 
@@ -103,19 +101,20 @@ public final class StatusPageData {
    * Converts a member's status to JSON for the public web status page. Only fields that are safe to
    * publish are included.
    */
-  static ObjectNode toJsonForPublicStatusPage(NodeStatus status) {
-    ObjectNode all = StatusJson.toJson(status);
-    ObjectNode document = all.deepCopy().retain(PUBLIC_STATUS_FIELDS);
+  static ObjectNode toJsonForPublicStatusPage(NodeStatus status, List<MemberDetails> details) {
+    StatusResponse all =
+        StatusHandlers.toResponse(
+            status, "", MemberView.listOf(status), ResponseJson.empty(StatusResponse.Extras.class));
+    ObjectNode document = ResponseJson.write(all).retain(PUBLIC_STATUS_FIELDS);
+    document.set("members", ResponseJson.writeValue(MemberView.listOf(status, details)));
     document.put("at", Instant.now().toString());
-    document.put("health", HEALTH.get(StatusJson.exitCode(status)));
-    ClientPath path = ClientPath.of(new StatusResponse(all));
+    document.put("health", HEALTH.get(StatusHandlers.exitCode(status)));
+    ClientPath path = ClientPath.of(all);
     document.put("clientPath", path.state()).put("clientPathText", path.text());
-    document.put("hasClientPath", new StatusResponse(all).hasClientPath());
-    if (!all.path("awaited").isEmpty()) {
+    document.put("hasClientPath", all.hasClientPath());
+    if (!all.awaited().isEmpty()) {
       document.put(
-          "upgrade",
-          StatusSummary.describeMembersAwaitingUpgrade(
-              new StatusResponse(all), TerminalEscaper::escape));
+          "upgrade", StatusSummary.describeMembersAwaitingUpgrade(all, TerminalEscaper::escape));
     }
     document.set("warnings", redactedWarningsToJson(status));
     document.set("feeds", farmAndTableStatusesToJson(status));
@@ -123,35 +122,6 @@ public final class StatusPageData {
     document.set("scopes", largestFarmsAndTablesToJson(status));
     document.put("moreScopes", Math.max(0, status.sessions().size() - MAX_SCOPES));
     return document;
-  }
-
-  /**
-   * Adds VIP ownership, last contact time, release and uptime to each member in the JSON document.
-   */
-  static void addMemberDetails(ObjectNode document, List<MemberDetails> details) {
-    for (JsonNode member : document.path("members")) {
-      MemberDetails memberDetails = findMemberDetails(member.path("name").asText(), details);
-      ((ObjectNode) member)
-          .put("holdsVip", memberDetails.holdsVip())
-          .put("lastContactMs", toMillisOrNull(memberDetails.sinceLastContact()))
-          .put("release", memberDetails.version())
-          .put("uptimeMs", toMillisOrNull(memberDetails.uptime()));
-    }
-  }
-
-  /**
-   * Returns a member's details, or empty details if the member was removed after the status was
-   * read.
-   */
-  private static MemberDetails findMemberDetails(String name, List<MemberDetails> details) {
-    return details.stream()
-        .filter(each -> each.name().equals(name))
-        .findFirst()
-        .orElseGet(() -> new MemberDetails(name, /* holdsVip= */ false, null, null, null));
-  }
-
-  private static @Nullable Long toMillisOrNull(@Nullable Duration time) {
-    return time == null ? null : time.toMillis();
   }
 
   /**
@@ -179,10 +149,11 @@ public final class StatusPageData {
    */
   static long lagMs(NodeStatus.MemberStatus member, List<MemberDetails> details) {
     Long lag = member.lagMs();
-    Duration sinceLastContact =
-        member.reachable() ? null : findMemberDetails(member.name(), details).sinceLastContact();
-    return Math.max(
-        lag == null ? -1 : lag, sinceLastContact == null ? -1 : sinceLastContact.toMillis());
+    long sinceLastContact =
+        member.reachable()
+            ? -1
+            : MemberView.Details.find(member.name(), details).lastContactMs().orElse(-1L);
+    return Math.max(lag == null ? -1 : lag, sinceLastContact);
   }
 
   /**
@@ -196,7 +167,7 @@ public final class StatusPageData {
     for (int group = 0; group < groups.size(); group++) {
       for (Warning warning : groups.get(group)) {
         warnings.add(
-            WarningsJson.encode(ClientDataRedactor.redactForStatusPage(warning))
+            ResponseJson.write(WarningView.of(ClientDataRedactor.redactForStatusPage(warning)))
                 .put("group", group));
       }
     }
@@ -218,19 +189,12 @@ public final class StatusPageData {
     return feeds;
   }
 
-  private static ArrayNode largestFarmsAndTablesToJson(NodeStatus status) {
-    ArrayNode scopes = JsonNodeFactory.instance.arrayNode();
-    status.sessions().entrySet().stream()
-        .sorted(Map.Entry.<Scope, Integer>comparingByValue().reversed())
-        .limit(MAX_SCOPES)
-        .forEach(
-            each ->
-                scopes
-                    .addObject()
-                    .put("kind", each.getKey().kind().word())
-                    .put("scope", each.getKey().name())
-                    .put("records", each.getValue()));
-    return scopes;
+  private static JsonNode largestFarmsAndTablesToJson(NodeStatus status) {
+    return ResponseJson.writeValue(
+        FarmOrTableRecordCount.listOf(status.sessions()).stream()
+            .sorted(Comparator.comparingLong(FarmOrTableRecordCount::records).reversed())
+            .limit(MAX_SCOPES)
+            .toList());
   }
 
   /**
@@ -271,26 +235,27 @@ public final class StatusPageData {
                                   json.poundServiceFields(one.key()),
                                   JsonNodeFactory.instance.objectNode());
                           all.merge(
-                              List.of(kind, scope.name(), serviceLabel(part)),
+                              List.of(kind, scope.name(), serviceLabel(new RecordView(part))),
                               (long) count,
                               Long::sum);
                         });
               }
             });
-    for (ObjectNode row : cachedSessionCountsPerBackend()) {
+    for (RecordCountPerBackend row : cachedSessionCountsPerBackend()) {
+      RecordView location = row.location();
       all.merge(
           List.of(
-              row.path("kind").asText(),
-              row.path("scope").asText(),
-              serviceLabel(row),
-              SessionLocationText.backendLabel(new RecordView(row))),
-          row.path("sessions").asLong(),
+              location.kind(),
+              location.scope(),
+              serviceLabel(location),
+              SessionLocationText.backendLabel(location)),
+          row.sessions(),
           Long::sum);
     }
     return all;
   }
 
-  private synchronized List<ObjectNode> cachedSessionCountsPerBackend() {
+  private synchronized List<RecordCountPerBackend> cachedSessionCountsPerBackend() {
     long begin = System.nanoTime();
     if (begin - countAgainNanos >= 0) {
       counted = backends.currentCounts();
@@ -300,9 +265,7 @@ public final class StatusPageData {
     return counted.rows();
   }
 
-  private static String serviceLabel(JsonNode sessionLocation) {
-    return sessionLocation.has("service")
-        ? SessionLocationText.describeListenerAndService(new RecordView(sessionLocation))
-        : "";
+  private static String serviceLabel(RecordView location) {
+    return location.hasService() ? SessionLocationText.describeListenerAndService(location) : "";
   }
 }

@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control.status;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.FakeLocalRecordView;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
@@ -46,6 +46,7 @@ class BackendSessionCounterTest {
 
     assertThat(now.omittedRowCount()).isZero();
     assertThat(now.rows())
+        .map(ResponseJson::write)
         .map(row -> row.path("scope").asText() + " " + row.path("address") + row.path("sessions"))
         .containsExactly("f1 \"10.0.0.1\"2", "f1 \"10.0.0.0\"1", "f2 \"10.0.0.0\"1");
   }
@@ -67,8 +68,8 @@ class BackendSessionCounterTest {
             new BackendSessionCounter(() -> withoutRecords, FakeLocalRecordView::json)
                 .currentCounts()
                 .rows())
-        .map(row -> row.path("sessions").asInt())
-        .containsExactly(2);
+        .map(row -> row.sessions())
+        .containsExactly(2L);
   }
 
   @Test
@@ -89,7 +90,7 @@ class BackendSessionCounterTest {
         new Mutation.Put(FakeLocalRecordView.session(FakeLocalRecordView.UNKNOWN_SERVICE, "c", 1)));
 
     assertThat(counts.currentCounts().rows())
-        .map(ObjectNode::toString)
+        .map(row -> ResponseJson.write(row).toString())
         .containsExactly(
             "{\"kind\":\"http\",\"scope\":\"shop\",\"listener\":0,\"service\":0,\"port\":443,"
                 + "\"serviceName\":\"web\",\"serviceHere\":true,\"backend\":1,"

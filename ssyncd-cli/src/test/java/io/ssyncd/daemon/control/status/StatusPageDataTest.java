@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.control.json.StatusJson;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
@@ -69,11 +68,14 @@ class StatusPageDataTest {
         List.of(warnings));
   }
 
+  private static ObjectNode page(NodeStatus status) {
+    return StatusPageData.toJsonForPublicStatusPage(status, List.of());
+  }
+
   @Test
   void publicPageShowsHealthButOmitsSensitiveData() {
     ObjectNode overview =
-        StatusPageData.toJsonForPublicStatusPage(
-            status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));
+        page(status(new TreeMap<>(), new Warning("pound-unreachable", "no socket")));
 
     assertThat(overview.path("health").asText()).isEqualTo("degraded");
     JsonNode warning = overview.path("warnings").path(0);
@@ -87,7 +89,7 @@ class StatusPageDataTest {
   @Test
   void hidesDetailsOfSecurityWarnings() {
     ObjectNode overview =
-        StatusPageData.toJsonForPublicStatusPage(
+        page(
             status(
                 new TreeMap<>(),
                 new Warning("others-can-change", "chmod go-w /srv/hook"),
@@ -101,9 +103,10 @@ class StatusPageDataTest {
   @Test
   void preservedDatasetCopyDoesNotDegradeHealth() {
     assertThat(
-            StatusJson.exitCode(status(new TreeMap<>(), new Warning("data-aside", "www.lost-3"))))
+            StatusHandlers.exitCode(
+                status(new TreeMap<>(), new Warning("data-aside", "www.lost-3"))))
         .isEqualTo(ExitCode.OK);
-    assertThat(StatusJson.exitCode(status(new TreeMap<>(), new Warning("data-behind", "lb2"))))
+    assertThat(StatusHandlers.exitCode(status(new TreeMap<>(), new Warning("data-behind", "lb2"))))
         .isEqualTo(ExitCode.DEGRADED);
   }
 
@@ -112,9 +115,7 @@ class StatusPageDataTest {
     Map<String, String> fields = Map.of("member", "lb1", "subject", "nft", "example", CLIENT);
     for (String code : List.of("nft-type-differs", "sink-failed", "code-of-a-plug-in")) {
       for (String text : List.of(CLIENT + " was refused", CLIENT + ": refused", "map: " + CLIENT)) {
-        ObjectNode overview =
-            StatusPageData.toJsonForPublicStatusPage(
-                status(new TreeMap<>(), new Warning(code, text, fields)));
+        ObjectNode overview = page(status(new TreeMap<>(), new Warning(code, text, fields)));
 
         assertThat(overview.toString()).as(code).doesNotContain(CLIENT);
         assertThat(overview.at("/warnings/0/text").asText()).contains("(lb1, nft)");
@@ -127,7 +128,7 @@ class StatusPageDataTest {
   void listsRootCauseFirstAmongRelatedWarnings() {
     Map<String, String> nft = Map.of("member", "lb1", "subject", "nft");
     ObjectNode overview =
-        StatusPageData.toJsonForPublicStatusPage(
+        page(
             status(
                 new TreeMap<>(),
                 new Warning("sink-partial", "", nft),
@@ -146,7 +147,7 @@ class StatusPageDataTest {
       sessions.put(Scope.table("t" + i), i);
     }
 
-    ObjectNode overview = StatusPageData.toJsonForPublicStatusPage(status(sessions));
+    ObjectNode overview = page(status(sessions));
 
     assertThat(overview.path("moreScopes").asInt()).isEqualTo(3);
     assertThat(overview.path("scopes")).hasSize(StatusPageData.MAX_SCOPES);
@@ -165,8 +166,7 @@ class StatusPageDataTest {
       records.put(Scope.table("t" + i), 1);
     }
 
-    assertThat(
-            StatusPageData.toJsonForPublicStatusPage(status(records)).path("records").properties())
+    assertThat(page(status(records)).path("records").properties())
         .extracting(kind -> kind.getKey() + " " + kind.getValue())
         .containsExactlyInAnyOrder(
             "http 30", "nft 100", "custom 7", "recent " + StatusPageData.MAX_SCOPES);
@@ -174,13 +174,13 @@ class StatusPageDataTest {
 
   @Test
   void memberDetailsShowVipLastContactVersionAndUptime() {
-    ObjectNode overview = StatusPageData.toJsonForPublicStatusPage(status(new TreeMap<>()));
-
-    StatusPageData.addMemberDetails(
-        overview,
-        List.of(
-            new MemberDetails("lb0", false, null, null, null),
-            new MemberDetails("lb1", true, Duration.ofMillis(20), "1.1.0", Duration.ofSeconds(5))));
+    ObjectNode overview =
+        StatusPageData.toJsonForPublicStatusPage(
+            status(new TreeMap<>()),
+            List.of(
+                new MemberDetails("lb0", false, null, null, null),
+                new MemberDetails(
+                    "lb1", true, Duration.ofMillis(20), "1.1.0", Duration.ofSeconds(5))));
 
     JsonNode member = overview.at("/members/0");
     assertThat(member.path("holdsVip").asBoolean()).isTrue();
@@ -191,9 +191,8 @@ class StatusPageDataTest {
 
   @Test
   void memberDetailsAreNullWhenUnknown() {
-    ObjectNode overview = StatusPageData.toJsonForPublicStatusPage(status(new TreeMap<>()));
-
-    StatusPageData.addMemberDetails(overview, List.of());
+    ObjectNode overview =
+        StatusPageData.toJsonForPublicStatusPage(status(new TreeMap<>()), List.of());
 
     assertThat(List.of("lastContactMs", "release", "uptimeMs"))
         .allMatch(field -> overview.at("/members/0/" + field).isNull());
