@@ -1,8 +1,7 @@
 package io.ssyncd.daemon;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ReloadResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -98,9 +97,9 @@ public final class ReloadHandler implements ControlHandler {
       return;
     }
     try {
-      ObjectNode result = applyReloadedSettings(SettingsFile.read(file));
+      ReloadResponse result = applyReloadedSettings(SettingsFile.read(file));
       attemptListener.run();
-      reply.sendResult(result.path("failed").isEmpty() ? ExitCode.OK : ExitCode.REFUSED, result);
+      reply.sendResult(result.failed().isEmpty() ? ExitCode.OK : ExitCode.REFUSED, result);
     } catch (SettingsException e) {
       attemptListener.run();
       log.warn(
@@ -115,7 +114,7 @@ public final class ReloadHandler implements ControlHandler {
     }
   }
 
-  private ObjectNode applyReloadedSettings(Settings next) {
+  private ReloadResponse applyReloadedSettings(Settings next) {
     settingsListener.accept(next);
     SortedSet<String> restart = findChangedKeys(next.values());
     SortedSet<String> appliedKeys = new TreeSet<>();
@@ -145,13 +144,12 @@ public final class ReloadHandler implements ControlHandler {
     failures.forEach(
         failure -> log.warn("The reload could not apply the changed setting {}", failure));
     next.warnings().forEach(warning -> log.warn("{}: {}", warning.code(), warning.text()));
-    ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
-    putStringArray(result, "taken", appliedKeys);
-    putStringArray(result, "restart", restart);
-    putStringArray(result, "failed", failures);
-    putStringArray(
-        result, "warnings", next.warnings().stream().map(warning -> warning.text()).toList());
-    return result;
+    return new ReloadResponse(
+        1,
+        List.copyOf(appliedKeys),
+        List.copyOf(restart),
+        failures,
+        next.warnings().stream().map(warning -> warning.text()).toList());
   }
 
   /**
@@ -172,10 +170,5 @@ public final class ReloadHandler implements ControlHandler {
     } else {
       appliedValues.put(key, value);
     }
-  }
-
-  private static void putStringArray(ObjectNode result, String name, Iterable<String> texts) {
-    ArrayNode list = result.putArray(name);
-    texts.forEach(list::add);
   }
 }

@@ -1,28 +1,17 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import java.util.List;
 
-/** The response to {@code reload}. */
-public final class ReloadResponse extends JsonView {
-
-  public ReloadResponse(JsonNode json) {
-    super(json);
-  }
-
-  public List<String> appliedConfigKeys() {
-    return stringListField("taken");
-  }
-
-  public List<String> configKeysNeedingRestart() {
-    return stringListField("restart");
-  }
-
-  public List<String> configApplyErrors() {
-    return stringListField("failed");
-  }
-
-  public List<String> warnings() {
-    return stringListField("warnings");
-  }
-}
+/**
+ * The response to {@code reload}.
+ *
+ * @param taken the keys whose new values were applied
+ * @param restart the keys whose new values need a restart
+ * @param failed the errors of applying new values
+ */
+public record ReloadResponse(
+    int version,
+    List<String> taken,
+    List<String> restart,
+    List<String> failed,
+    List<String> warnings) {}

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ProgressUpdate;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.ctl.terminal.ConfirmationPrompt;
 import io.ssyncd.ctl.terminal.Terminal;
@@ -136,7 +137,8 @@ public final class CliContext {
       throws ControlException {
     try (TerminalProgressLine progress = startProgress(progressLabel)) {
       return sendRequest(
-          request, item -> progress.setDetail(new ProgressUpdate(item).currentStepDescription()));
+          request,
+          item -> progress.setDetail(ResponseJson.read(item, ProgressUpdate.class).step()));
     }
   }
 

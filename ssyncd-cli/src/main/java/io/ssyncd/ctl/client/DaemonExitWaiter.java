@@ -1,6 +1,6 @@
 package io.ssyncd.ctl.client;
 
-import io.ssyncd.cli.response.HandoverResponse;
+import io.ssyncd.cli.response.HandoverResponses.QuitResponse;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -22,10 +22,9 @@ public final class DaemonExitWaiter {
    * @param response the daemon's response to the shutdown request, which supplies the process ID
    *     and the extra time
    */
-  public static void awaitExit(CliContext context, HandoverResponse response) {
-    long pid = response.exitingDaemonPid();
-    long deadlineNanos =
-        System.nanoTime() + TIMEOUT.plusSeconds(response.extraShutdownTimeoutSeconds()).toNanos();
+  public static void awaitExit(CliContext context, QuitResponse response) {
+    long pid = response.pid();
+    long deadlineNanos = System.nanoTime() + TIMEOUT.plusSeconds(response.delaySeconds()).toNanos();
     try (TerminalProgressLine unused = context.startProgress("waiting for the daemon to exit")) {
       while (pid > 0 && isRunning(pid) && System.nanoTime() - deadlineNanos < 0) {
         Thread.sleep(POLL_INTERVAL.toMillis());

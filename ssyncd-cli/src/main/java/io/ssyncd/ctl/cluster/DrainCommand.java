@@ -2,7 +2,7 @@ package io.ssyncd.ctl.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.HandoverResponse;
+import io.ssyncd.cli.response.HandoverResponses.DrainResponse;
 import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -59,22 +59,22 @@ public final class DrainCommand extends BaseCommand {
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
     DaemonResponse response = context.sendRequestAndShowProgress(request, "draining");
-    HandoverResponse handover = new HandoverResponse(response.result());
-    DaemonExitWaiter.awaitExit(context, handover);
+    DrainResponse handover = response.as(DrainResponse.class);
+    DaemonExitWaiter.awaitExit(context, handover.quit());
     if (context.isJsonOutput()) {
       context.printJson(response.result());
-    } else if (handover.hasSuccessorName()) {
+    } else if (handover.successor().isPresent()) {
       context.printUtf8(
-          TerminalEscaper.escape(handover.successorName())
+          TerminalEscaper.escape(handover.successor().get())
               + " is serving. The daemon on this host is shutting down.\n");
     } else {
       context.printUtf8(
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
-    handover.uncheckedNotice().map(TerminalEscaper::escape).ifPresent(context.err()::println);
-    if (handover.wasForced()) {
-      context.err().println(TerminalEscaper.escape(handover.overriddenRefusalReason()));
+    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context.err()::println);
+    if (handover.forced().isPresent()) {
+      context.err().println(TerminalEscaper.escape(handover.forced().get()));
     }
     return response.exitCode();
   }

@@ -62,6 +62,7 @@ public final class DrillCommand extends BaseCommand {
     return context.printResponse(
         context.sendRequestAndShowProgress(
             CliContext.newRequest("drill").put("timeoutSeconds", timeout.toSeconds()), "drill"),
-        result -> DrillText.format(new DrillResponse(result)));
+        DrillResponse.class,
+        DrillText::format);
   }
 }

@@ -2,7 +2,7 @@ package io.ssyncd.ctl.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.HandoverResponse;
+import io.ssyncd.cli.response.HandoverResponses.MaintenanceResponse;
 import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -78,13 +78,13 @@ public final class MaintenanceCommand extends BaseCommand {
             .put("force", force)
             .put("timeoutSeconds", timeout.toSeconds());
     DaemonResponse response = context.sendRequestAndShowProgress(request, "handing over");
-    HandoverResponse handover = new HandoverResponse(response.result());
-    String successor = handover.successorName();
+    MaintenanceResponse handover = response.as(MaintenanceResponse.class);
+    String successor = handover.successor().orElse("");
     if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (to == TargetState.OFF) {
       context.printUtf8("Maintenance mode is off. This member can serve clients again.\n");
-    } else if (handover.isActiveActive()) {
+    } else if (handover.activeActive()) {
       context.printUtf8(
           "This balancer's /ready returns 503 until you run ssyncdctl maintenance off.\n");
     } else {
@@ -92,9 +92,9 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    handover.uncheckedNotice().map(TerminalEscaper::escape).ifPresent(context.err()::println);
-    if (handover.wasForced()) {
-      context.err().println(TerminalEscaper.escape(handover.overriddenRefusalReason()));
+    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context.err()::println);
+    if (handover.forced().isPresent()) {
+      context.err().println(TerminalEscaper.escape(handover.forced().get()));
     }
     return response.exitCode();
   }

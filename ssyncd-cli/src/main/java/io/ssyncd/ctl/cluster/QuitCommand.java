@@ -1,6 +1,6 @@
 package io.ssyncd.ctl.cluster;
 
-import io.ssyncd.cli.response.HandoverResponse;
+import io.ssyncd.cli.response.HandoverResponses.QuitResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -22,7 +22,7 @@ public final class QuitCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("quit"));
-    DaemonExitWaiter.awaitExit(context, new HandoverResponse(response.result()));
+    DaemonExitWaiter.awaitExit(context, response.as(QuitResponse.class));
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     }

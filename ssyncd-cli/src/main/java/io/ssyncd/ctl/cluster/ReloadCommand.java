@@ -30,16 +30,15 @@ public final class ReloadCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     return context.printResponse(
         context.sendRequestAndShowProgress(CliContext.newRequest("reload"), "reloading"),
-        json -> ReloadCommand.formatResult(new ReloadResponse(json)));
+        ReloadResponse.class,
+        ReloadCommand::formatResult);
   }
 
   private static String formatResult(ReloadResponse result) {
     StringBuilder out = new StringBuilder();
-    appendKeyList(out, "changed: ", result.appliedConfigKeys());
-    appendKeyList(out, "needs a restart: ", result.configKeysNeedingRestart());
-    result
-        .configApplyErrors()
-        .forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
+    appendKeyList(out, "changed: ", result.taken());
+    appendKeyList(out, "needs a restart: ", result.restart());
+    result.failed().forEach(each -> out.append("failed: " + TerminalEscaper.escape(each) + "\n"));
     if (out.isEmpty()) {
       out.append("No settings have changed.\n");
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.cluster;
 
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.HandoverResponse;
+import io.ssyncd.cli.response.HandoverResponses.SwitchResponse;
 import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -97,17 +97,17 @@ public final class SwitchCommand extends BaseCommand {
                 .put("force", force)
                 .put("timeoutSeconds", timeout.toSeconds()),
             "switching");
-    HandoverResponse handover = new HandoverResponse(response.result());
+    SwitchResponse handover = response.as(SwitchResponse.class);
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     }
-    handover.uncheckedNotice().map(TerminalEscaper::escape).ifPresent(context.err()::println);
-    if (handover.wasForced()) {
+    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context.err()::println);
+    if (handover.forced().isPresent()) {
       context
           .err()
           .println(
               "ssyncdctl: Leadership was transferred because of --force, although "
-                  + TerminalEscaper.escape(handover.overriddenRefusalReason())
+                  + TerminalEscaper.escape(handover.forced().get())
                   + ". A leader that is not ready to serve clients may at once hand over to a"
                   + " better-prepared member.");
     }

@@ -75,7 +75,7 @@ public final class ShowCommand extends BaseCommand {
       if (context.isJsonOutput()) {
         context.printJsonWithFormatVersion(response.result());
       } else {
-        context.printInLegacyFormat(new ShowModeResponse(response.result()).masterOrBackupMode());
+        context.printInLegacyFormat(response.as(ShowModeResponse.class).mode());
       }
       return response.exitCode();
     }

@@ -5,7 +5,7 @@ import io.ssyncd.cli.response.DrillResponse.StandbyResult;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.WordWrapper;
 import java.util.Locale;
-import java.util.OptionalLong;
+import java.util.Optional;
 
 /** Formats the output of {@code ssyncdctl drill} for 80 columns. */
 public final class DrillText {
@@ -14,28 +14,30 @@ public final class DrillText {
   public static String format(DrillResponse drill) {
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftAlignedColumn(drill.isActiveActive() ? "LEADER" : "STANDBY", 24),
+            TextGrid.leftAlignedColumn(drill.activeActive() ? "LEADER" : "STANDBY", 24),
             TextGrid.leftAlignedColumn("RESULT", 8),
             TextGrid.rightAlignedColumn("PROBES", 6),
-            TextGrid.rightAlignedColumn(drill.isActiveActive() ? "CAUGHT UP" : "INTERRUPTION", 13),
+            TextGrid.rightAlignedColumn(drill.activeActive() ? "CAUGHT UP" : "INTERRUPTION", 13),
             TextGrid.leftAlignedColumn(" SESSIONS", 11));
-    StringBuilder notes = new StringBuilder(WordWrapper.wrap("", "", drill.summary()));
+    StringBuilder notes = new StringBuilder(WordWrapper.wrap("", "", drill.text()));
     for (StandbyResult standby : drill.standbys()) {
-      OptionalLong ms = drill.isActiveActive() ? standby.lagMs() : standby.interruptionMs();
+      Optional<Long> ms = drill.activeActive() ? standby.lagMs() : standby.interruptionMs();
       grid.addRow(
           standby.name(),
           standby.result().equals("failed") ? "FAILED" : standby.result(),
-          standby.probeCount(),
-          ms.isPresent() ? String.format(Locale.ROOT, "%.1f s", ms.getAsLong() / 1e3) : "-",
+          standby.probes(),
+          ms.isPresent() ? String.format(Locale.ROOT, "%.1f s", ms.get() / 1e3) : "-",
           standby.sessionsComplete().map(all -> all ? " complete" : " INCOMPLETE").orElse(" -"));
       if (standby.result().equals("skipped")) {
         notes.append(
             WordWrapper.wrap(
-                "", "", standby.name() + " was skipped, because " + standby.cause() + "."));
+                "",
+                "",
+                standby.name() + " was skipped, because " + standby.why().orElse("") + "."));
       }
     }
     if (drill.standbys().stream()
-        .anyMatch(each -> each.result().equals("passed") && each.probeCount() == 0)) {
+        .anyMatch(each -> each.result().equals("passed") && each.probes() == 0)) {
       notes.append(
           WordWrapper.wrap(
               "",

@@ -2,7 +2,10 @@ package io.ssyncd.daemon.control;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.HandoverResponses.QuitResponse;
+import io.ssyncd.cli.response.PingResponse;
 import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
@@ -11,8 +14,10 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import java.io.IOException;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -52,22 +57,21 @@ public final class WaitingToJoinHandler implements ControlRequestDispatcher {
   @Override
   public void dispatch(ObjectNode request, ControlResponse reply) throws IOException {
     switch (request.path("verb").asText()) {
-      case "ping" -> reply.sendResult(ExitCode.OK, pidJson().put("waiting", waitReason.get()));
-      case "mode" -> reply.sendResult(ExitCode.OK, JSON.objectNode().put("mode", "backup"));
+      case "ping" ->
+          reply.sendResult(
+              ExitCode.OK,
+              new PingResponse(ProcessHandle.current().pid(), Optional.of(waitReason.get())));
+      case "mode" -> reply.sendResult(ExitCode.OK, new ShowModeResponse("backup"));
       case "status" -> reply.sendResult(ExitCode.NO_QUORUM, buildPlaceholderStatus());
       case "quit" -> {
         try {
-          reply.sendResult(ExitCode.OK, pidJson());
+          reply.sendResult(ExitCode.OK, QuitResponse.ofThisProcess(Duration.ZERO));
         } finally {
           quit.run();
         }
       }
       default -> reply.sendError(ExitCode.TRY_AGAIN, waitReason.get());
     }
-  }
-
-  private static ObjectNode pidJson() {
-    return JSON.objectNode().put("pid", ProcessHandle.current().pid());
   }
 
   /**

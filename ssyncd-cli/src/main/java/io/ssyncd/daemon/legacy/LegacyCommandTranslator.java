@@ -4,6 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.LegacyListingWriter;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -144,12 +146,11 @@ public final class LegacyCommandTranslator {
                           .isSuccess()
                       ? "recent data written correclty"
                       : "error writing recent data"));
-      case MODE ->
-          response.appendText(
-              dispatchAndCaptureReply(newControlRequest("mode"), item -> {})
-                  .result()
-                  .path("mode")
-                  .asText("error"));
+      case MODE -> {
+        JsonNode result = dispatchAndCaptureReply(newControlRequest("mode"), item -> {}).result();
+        String mode = ResponseJson.read(result, ShowModeResponse.class).mode();
+        response.appendText(mode.isEmpty() ? "error" : mode);
+      }
       case SWITCH_MASTER ->
           dispatchAndCaptureReply(newControlRequest("switch").put("to", "master"), item -> {});
       case SWITCH_BACKUP ->

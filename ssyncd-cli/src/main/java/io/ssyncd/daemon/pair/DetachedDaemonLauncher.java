@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.pair;
 
 import io.ssyncd.cli.response.PingResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.ErrorText;
@@ -96,8 +97,9 @@ public final class DetachedDaemonLauncher {
         return exit == ExitCode.OK ? ExitCode.TRY_AGAIN : exit;
       }
       Optional<PingResponse> response =
-          OneShotControlClient.send(socket, "ping").map(PingResponse::new);
-      if (response.isPresent() && response.get().daemonPid() == daemon.pid()) {
+          OneShotControlClient.send(socket, "ping")
+              .map(json -> ResponseJson.read(json, PingResponse.class));
+      if (response.isPresent() && response.get().pid() == daemon.pid()) {
         return awaitAndReportDaemonStartup(daemon, response.get(), startupOutput);
       }
     }
@@ -135,7 +137,7 @@ public final class DetachedDaemonLauncher {
 
   private int awaitAndReportDaemonStartup(Process daemon, PingResponse response, Path startupOutput)
       throws InterruptedException {
-    Optional<String> reasonNotJoined = response.reasonNotJoined();
+    Optional<String> reasonNotJoined = response.waiting();
     if (reasonNotJoined.isPresent()) {
       err.println(
           "ssyncd: the daemon is running, but is not in the cluster yet. " + reasonNotJoined.get());
@@ -154,8 +156,8 @@ public final class DetachedDaemonLauncher {
 
   private boolean daemonReportsItIsLeader() {
     return OneShotControlClient.send(socket, "mode")
-        .map(ShowModeResponse::new)
-        .filter(response -> response.masterOrBackupMode().equals("master"))
+        .map(json -> ResponseJson.read(json, ShowModeResponse.class))
+        .filter(response -> response.mode().equals("master"))
         .isPresent();
   }
 

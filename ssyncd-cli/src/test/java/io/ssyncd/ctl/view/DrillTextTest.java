@@ -4,11 +4,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.cli.response.DrillResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import org.junit.jupiter.api.Test;
 
 class DrillTextTest {
   private static String format(String json) throws Exception {
-    return DrillText.format(new DrillResponse(new ObjectMapper().readTree(json)));
+    return DrillText.format(
+        ResponseJson.read(new ObjectMapper().readTree(json), DrillResponse.class));
   }
 
   @Test

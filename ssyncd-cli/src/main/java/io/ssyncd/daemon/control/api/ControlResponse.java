@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.api;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.ssyncd.cli.response.ProgressUpdate;
 import io.ssyncd.cli.response.ResponseJson;
 import java.io.IOException;
 import java.io.InputStream;
@@ -36,12 +36,16 @@ public interface ControlResponse {
    */
   void sendItem(JsonNode item) throws IOException;
 
+  default void sendItem(Record item) throws IOException {
+    sendItem(ResponseJson.write(item));
+  }
+
   /**
    * Sends a progress message immediately. Long operations should repeat the message even if it is
    * unchanged, so that the client does not time out.
    */
   default void sendProgress(String text) throws IOException {
-    sendItem(JsonNodeFactory.instance.objectNode().put("step", text));
+    sendItem(new ProgressUpdate(text));
     flush();
   }
 

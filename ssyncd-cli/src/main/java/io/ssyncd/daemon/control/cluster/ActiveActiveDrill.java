@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.control.cluster;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DrillResponse.StandbyResult;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.LogUnavailableException;
@@ -61,18 +61,16 @@ final class ActiveActiveDrill {
     }
     List<MemberStatus> turns = new ArrayList<>(balancers(start));
     turns.sort((a, b) -> Boolean.compare(a.name().equals(original), b.name().equals(original)));
-    ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
-    ArrayNode rows = result.put("activeActive", true).putArray("standbys");
+    List<StandbyResult> rows = new ArrayList<>();
     Optional<String> failure = findFault(start);
     for (int i = 0; i < turns.size() && failure.isEmpty(); i++) {
       String name = turns.get(i).name();
-      ObjectNode row = rows.addObject().put("name", name).put("probes", 0);
-      row.putNull("interruptionMs").putNull("sessionsComplete").putNull("lagMs");
       if (isInMaintenance(turns.get(i))) {
-        row.put("result", "skipped").put("why", "it is in maintenance mode");
+        rows.add(StandbyResult.unfinished(name, "skipped", "it is in maintenance mode"));
       } else {
-        failure = lead(name, row);
-        row.put("result", failure.isEmpty() ? "passed" : "failed").put("why", failure.orElse(null));
+        StandbyResult row = lead(name);
+        rows.add(row);
+        failure = row.why();
       }
     }
     String text =
@@ -80,14 +78,30 @@ final class ActiveActiveDrill {
             .map(cause -> "The drill failed, because " + cause + ". Run ssyncdctl status.")
             .orElse(
                 "Each balancer in service has led, and all of them caught up. No VIP was moved.");
-    result.put("result", failure.isEmpty() ? "passed" : "failed").put("text", text);
-    reply.sendResult(
-        failure.isEmpty() ? ExitCode.OK : ExitCode.DEGRADED,
-        DrillHandler.addGaps(result.put("serving", node.status().leader()), node));
+    NodeStatus end = node.status();
+    ObjectNode json =
+        ResponseJson.write(
+            DrillHandler.toResponse(
+                end,
+                /* activeActive= */ true,
+                failure.isEmpty() ? "passed" : "failed",
+                text,
+                end.leader(),
+                rows));
+    // Earlier releases send the fields of an active-active drill in this order.
+    json.path("standbys").forEach(row -> moveToEnd((ObjectNode) row, "result", "why"));
+    moveToEnd(json, "result", "text", "serving", "notCovered");
+    reply.sendResult(failure.isEmpty() ? ExitCode.OK : ExitCode.DEGRADED, json);
   }
 
-  /** Hands over to a balancer, and returns why its turn failed. */
-  private Optional<String> lead(String name, ObjectNode row)
+  private static void moveToEnd(ObjectNode object, String... fields) {
+    for (String field : fields) {
+      object.set(field, object.remove(field));
+    }
+  }
+
+  /** Hands over to a balancer, and returns the result of its turn. */
+  private StandbyResult lead(String name)
       throws IOException, InterruptedException, UnknownFarmException {
     long startNanos = System.nanoTime();
     try {
@@ -95,7 +109,8 @@ final class ActiveActiveDrill {
         handover.transferLeadership(name, /* retry= */ false, reply);
       }
     } catch (LogUnavailableException e) {
-      return Optional.of(name + " could not become the leader: " + e.getMessage());
+      return StandbyResult.unfinished(
+          name, "failed", name + " could not become the leader: " + e.getMessage());
     }
     Long caughtUpNanos = null;
     while (true) {
@@ -105,15 +120,19 @@ final class ActiveActiveDrill {
       if (pending.isPresent()) {
         caughtUpNanos = null;
         if (findFault(status).isPresent() || elapsedNanos >= timeout.toNanos()) {
-          return pending;
+          return StandbyResult.unfinished(name, "failed", pending.get());
         }
       } else if (caughtUpNanos == null) {
         caughtUpNanos = elapsedNanos;
       } else if (elapsedNanos - caughtUpNanos >= OBSERVATION.toNanos()) {
-        row.put("lagMs", TimeUnit.NANOSECONDS.toMillis(caughtUpNanos))
-            .put("sessionsComplete", true);
-        row.put("probes", countPassingProbes(status, name));
-        return pending;
+        return new StandbyResult(
+            name,
+            "passed",
+            Optional.empty(),
+            countPassingProbes(status, name),
+            Optional.empty(),
+            Optional.of(true),
+            Optional.of(TimeUnit.NANOSECONDS.toMillis(caughtUpNanos)));
       }
       reply.sendProgress(pending.orElse("watching the balancers while " + name + " leads"));
       TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL.toMillis());

@@ -1,6 +1,8 @@
 package io.ssyncd.daemon.control.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.HandoverResponses.DrainResponse;
+import io.ssyncd.cli.response.HandoverResponses.QuitResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -68,12 +70,13 @@ public final class DrainHandler implements ControlHandler {
     try {
       reply.sendResult(
           ExitCode.OK,
-          QuitHandler.buildShutdownResponse(extraHandoverTime)
-              .put("version", 1)
-              .put("successor", successor)
-              .put("forced", obstacle.orElse(null))
-              .put("verified", handOver.wasVerified())
-              .put("unchecked", handOver.uncheckedNotice()));
+          new DrainResponse(
+              QuitResponse.ofThisProcess(extraHandoverTime),
+              1,
+              Optional.ofNullable(successor),
+              obstacle,
+              handOver.wasVerified(),
+              Optional.ofNullable(handOver.uncheckedNotice())));
     } finally {
       quit.run(); // Stop the daemon even if the client disconnected before the response.
     }

@@ -1,9 +1,9 @@
 package io.ssyncd.daemon.control.cluster;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.ClientPath;
+import io.ssyncd.cli.response.DrillResponse;
+import io.ssyncd.cli.response.DrillResponse.StandbyResult;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -16,6 +16,8 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
+import org.jspecify.annotations.Nullable;
 
 /** Handles the {@code drill} request, which hands over to each standby and back. */
 public final class DrillHandler implements ControlHandler {
@@ -40,47 +42,39 @@ public final class DrillHandler implements ControlHandler {
     }
     HandoverReport report = node.verifiedHandovers().drill(timeout, reply::sendProgress);
     switch (report.outcome()) {
-      case PASSED -> reply.sendResult(ExitCode.OK, addGaps(toJson(report), node));
-      case FAILED -> reply.sendResult(ExitCode.DEGRADED, addGaps(toJson(report), node));
+      case PASSED -> reply.sendResult(ExitCode.OK, toResponse(report));
+      case FAILED -> reply.sendResult(ExitCode.DEGRADED, toResponse(report));
       case UNVERIFIABLE -> reply.sendError(ExitCode.CONFIGURATION, report.text());
       default -> reply.sendError(ExitCode.TRY_AGAIN, report.text());
     }
   }
 
-  /** Adds what the probes, and therefore the drill, do not cover. */
-  static ObjectNode addGaps(ObjectNode result, SyncNode node) {
-    NodeStatus status = node.status();
-    List<String> gaps = ClientPath.findGaps(status.warnings());
-    (status.probes().isEmpty() ? List.of("No probes are configured.") : gaps)
-        .forEach(result.putArray("notCovered")::add);
-    return gaps.isEmpty()
-        ? result
-        : result.put("text", result.path("text").asText() + " " + ClientPath.describeGaps(gaps));
+  private DrillResponse toResponse(HandoverReport report) {
+    return toResponse(
+        node.status(),
+        /* activeActive= */ false,
+        report.outcome().name().toLowerCase(Locale.ROOT),
+        report.text(),
+        report.serving(),
+        report.standbys().stream().map(StandbyResult::of).toList());
   }
 
-  private static ObjectNode toJson(HandoverReport report) {
-    ObjectNode json =
-        JsonNodeFactory.instance
-            .objectNode()
-            .put("version", 1)
-            .put("activeActive", false)
-            .put("result", report.outcome().name().toLowerCase(Locale.ROOT))
-            .put("text", report.text())
-            .put("serving", report.serving());
-    ArrayNode standbys = json.putArray("standbys");
-    for (HandoverReport.Standby standby : report.standbys()) {
-      Duration interruption = standby.interruption();
-      standbys
-          .addObject()
-          .put("name", standby.member())
-          .put("result", standby.outcome().name().toLowerCase(Locale.ROOT))
-          .put("why", standby.cause().isEmpty() ? null : standby.cause())
-          .put("probes", standby.probes())
-          .put(
-              "interruptionMs", interruption == null ? null : Long.valueOf(interruption.toMillis()))
-          .put("sessionsComplete", standby.sessionsComplete())
-          .putNull("lagMs");
-    }
-    return json;
+  /** Adds what the probes, and therefore the drill, do not cover. */
+  static DrillResponse toResponse(
+      NodeStatus status,
+      boolean activeActive,
+      String result,
+      String text,
+      @Nullable String serving,
+      List<StandbyResult> standbys) {
+    List<String> gaps = ClientPath.findGaps(status.warnings());
+    return new DrillResponse(
+        1,
+        activeActive,
+        result,
+        gaps.isEmpty() ? text : text + " " + ClientPath.describeGaps(gaps),
+        Optional.ofNullable(serving),
+        standbys,
+        status.probes().isEmpty() ? List.of("No probes are configured.") : gaps);
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.cluster;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.HandoverResponses.MaintenanceResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -12,7 +12,7 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
+import java.util.Optional;
 
 /**
  * Handles the {@code maintenance} request, which turns maintenance mode on or off. Before entering
@@ -57,10 +57,14 @@ public final class MaintenanceHandler implements ControlHandler {
     saveMaintenanceMode(maintenanceOn);
     reply.sendResult(
         ExitCode.OK,
-        buildResponseJson(maintenanceOn, successor, forced)
-            .put("activeActive", ActiveActiveDrill.appliesTo(node.status()))
-            .put("verified", verified)
-            .put("unchecked", unchecked));
+        new MaintenanceResponse(
+            1,
+            maintenanceOn,
+            Optional.ofNullable(successor),
+            Optional.ofNullable(forced),
+            ActiveActiveDrill.appliesTo(node.status()),
+            verified,
+            Optional.ofNullable(unchecked)));
   }
 
   /** Without a quorum, an active-active member withdraws at once, because none could take over. */
@@ -88,17 +92,5 @@ public final class MaintenanceHandler implements ControlHandler {
       throw new LogUnavailableException(
           "cannot save the maintenance mode setting to disk: " + ErrorText.describe(e), e);
     }
-  }
-
-  private static ObjectNode buildResponseJson(
-      boolean maintenanceOn,
-      @Nullable String successor,
-      @Nullable String refusalReasonOverriddenByForce) {
-    return JsonNodeFactory.instance
-        .objectNode()
-        .put("version", 1)
-        .put("outOfService", maintenanceOn)
-        .put("successor", successor)
-        .put("forced", refusalReasonOverriddenByForce);
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.control.cluster;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.HandoverResponses.QuitResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -23,20 +24,10 @@ public final class QuitHandler implements ControlHandler {
     this.quit = quit;
   }
 
-  /**
-   * Returns the daemon's process ID and any extra time that the client should allow for the
-   * shutdown.
-   */
-  static ObjectNode buildShutdownResponse(Duration extraShutdownTime) {
-    return extraShutdownTime.isZero()
-        ? PingHandler.processIdJson()
-        : PingHandler.processIdJson().put("delaySeconds", extraShutdownTime.toSeconds());
-  }
-
   @Override
   public void handle(ObjectNode request, ControlResponse reply) throws IOException {
     try {
-      reply.sendResult(ExitCode.OK, buildShutdownResponse(extraShutdownTime));
+      reply.sendResult(ExitCode.OK, QuitResponse.ofThisProcess(extraShutdownTime));
     } finally {
       quit.run(); // Stop the daemon even if the client disconnected before the response.
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.cluster;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.HandoverResponses.SwitchResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -11,6 +11,7 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Optional;
 
 /** Handles {@code switch}, which transfers leadership to this member or away from this member. */
 public final class SwitchCommandHandler implements ControlHandler {
@@ -46,16 +47,11 @@ public final class SwitchCommandHandler implements ControlHandler {
       default ->
           throw new IllegalArgumentException("specify the role to switch to: master or backup");
     }
-    ObjectNode result = JsonNodeFactory.instance.objectNode();
-    if (handOver.reasonSuccessorWasNotReady() != null) {
-      result.put("forced", handOver.reasonSuccessorWasNotReady());
-    }
-    if (handOver.wasVerified()) {
-      result.put("verified", true);
-    }
-    if (handOver.uncheckedNotice() != null) {
-      result.put("unchecked", handOver.uncheckedNotice());
-    }
-    reply.sendResult(ExitCode.OK, result);
+    reply.sendResult(
+        ExitCode.OK,
+        new SwitchResponse(
+            Optional.ofNullable(handOver.reasonSuccessorWasNotReady()),
+            handOver.wasVerified(),
+            Optional.ofNullable(handOver.uncheckedNotice())));
   }
 }

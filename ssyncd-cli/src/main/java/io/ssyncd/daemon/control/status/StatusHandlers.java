@@ -1,12 +1,12 @@
 package io.ssyncd.daemon.control.status;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.ClientPath;
 import io.ssyncd.cli.response.LeaderChangeView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.MembersResponse;
 import io.ssyncd.cli.response.ServiceSummaries;
+import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.Extras;
 import io.ssyncd.cli.response.StatusResponse.IngestStatusView;
@@ -125,9 +125,7 @@ public final class StatusHandlers {
         status.role().equals("leader")
             && status.members().stream()
                 .noneMatch(member -> member.name().equals(status.node()) && member.witness());
-    reply.sendResult(
-        ExitCode.OK,
-        JsonNodeFactory.instance.objectNode().put("mode", master ? "master" : "backup"));
+    reply.sendResult(ExitCode.OK, new ShowModeResponse(master ? "master" : "backup"));
   }
 
   private void handleMembers(ControlResponse reply) throws IOException {
