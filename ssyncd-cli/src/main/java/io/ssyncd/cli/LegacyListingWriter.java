@@ -1,8 +1,9 @@
 package io.ssyncd.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.cli.response.RecordCountView;
+import io.ssyncd.cli.response.RecordResponses.RecordCountView;
 import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.ResponseJson;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 
@@ -125,13 +126,13 @@ public final class LegacyListingWriter {
   }
 
   public void writeRecordCount(JsonNode json) {
-    RecordCountView item = new RecordCountView(json);
+    RecordCountView item = ResponseJson.read(json, RecordCountView.class);
     String name = TerminalEscaper.escape(item.scope());
-    if (item.hasCountsPerService()) {
+    if (item.services().isPresent()) {
       writeUtf8("farm:  " + name + "\n");
-      item.countsPerService().forEach(each -> writeUtf8(each.recordCount() + "\n"));
+      item.services().get().forEach(each -> writeUtf8(each.count() + "\n"));
     } else {
-      writeUtf8("# " + name + ": " + item.recordCount() + "\n");
+      writeUtf8("# " + name + ": " + item.count() + "\n");
     }
   }
 

@@ -1,51 +1,25 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ResponseJson.OmitIfDefault;
 import java.util.List;
 
-/** The response to {@code purge}. */
-public final class PurgeResponse extends JsonView {
-
-  public PurgeResponse(JsonNode json) {
-    super(json);
-  }
-
-  public String purgeOutcome() {
-    return stringField("result");
-  }
-
-  public List<FarmOrTableRecordCount> purgedRecordCounts() {
-    return mapArrayElements(
-        field("scopes"), each -> ResponseJson.read(each, FarmOrTableRecordCount.class));
-  }
-
-  public ErasureProgress diskErasureProgress() {
-    return new ErasureProgress(field("members"));
-  }
-
-  public List<String> kernelTablesAndMapsNotPurged() {
-    return stringListField("stays");
-  }
+/**
+ * The response to {@code purge}.
+ *
+ * @param stays the kernel tables and maps from which the records could not be removed
+ * @param secretsSkipped see {@link RecordResponses}
+ */
+public record PurgeResponse(
+    int version,
+    String result,
+    List<FarmOrTableRecordCount> scopes,
+    long index,
+    ErasureProgress members,
+    @OmitIfDefault List<String> stays,
+    @OmitIfDefault boolean secretsSkipped) {
 
   /**
-   * The names of the members, grouped by their progress in erasing the purged records from disk.
+   * The members that have erased the purged records from disk, have not yet, or are unreachable.
    */
-  public static final class ErasureProgress extends JsonView {
-
-    ErasureProgress(JsonNode json) {
-      super(json);
-    }
-
-    public List<String> membersFinishedErasing() {
-      return stringListField("done");
-    }
-
-    public List<String> membersWithPendingErasure() {
-      return stringListField("open");
-    }
-
-    public List<String> unreachableMembers() {
-      return stringListField("away");
-    }
-  }
+  public record ErasureProgress(List<String> done, List<String> open, List<String> away) {}
 }

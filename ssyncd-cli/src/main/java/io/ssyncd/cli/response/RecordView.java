@@ -1,6 +1,7 @@
 package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import java.util.List;
 
 /**
@@ -26,6 +27,9 @@ public class RecordView extends FarmOrTableView {
   private static final String DATA = "data";
   private static final String STAMPS_MS = "stampsMs";
   private static final String TEXT = "text";
+
+  /** A record without fields. */
+  public static final RecordView NONE = new RecordView(MissingNode.getInstance());
 
   public RecordView(JsonNode json) {
     super(json);

@@ -34,8 +34,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ResponseJson {
   /**
-   * Puts the fields of a component into the enclosing object. An {@link Optional} component adds no
-   * fields if it is empty, and reads as empty if all its fields are missing.
+   * Puts the fields of a component into the enclosing object. A map reads all fields that its
+   * record does not declare. An {@link Optional} component adds no fields if it is empty, and reads
+   * as empty if all its fields are missing.
    */
   @Retention(RetentionPolicy.RUNTIME)
   @Target(ElementType.RECORD_COMPONENT)
@@ -143,6 +144,13 @@ public final class ResponseJson {
   private static JsonNode select(RecordComponent component, JsonNode object) {
     if (!component.isAnnotationPresent(Inline.class)) {
       return object.path(component.getName());
+    }
+    if (component.getType() == Map.class && object instanceof ObjectNode fields) {
+      ObjectNode undeclared = NODES.objectNode().setAll(fields);
+      for (RecordComponent other : COMPONENTS.get(component.getDeclaringRecord())) {
+        undeclared.remove(other.getName());
+      }
+      return undeclared;
     }
     if (component.getType() != Optional.class) {
       return object;

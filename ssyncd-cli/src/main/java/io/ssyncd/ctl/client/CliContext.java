@@ -5,8 +5,8 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ProgressUpdate;
+import io.ssyncd.cli.response.RecordResponses.ListingResponse;
 import io.ssyncd.cli.response.ResponseJson;
-import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.ctl.terminal.ConfirmationPrompt;
 import io.ssyncd.ctl.terminal.Terminal;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
@@ -248,7 +248,7 @@ public final class CliContext {
   }
 
   public void warnIfSecretSessionKeysSkipped(JsonNode result) {
-    if (new SearchResponse(result).wereSecretSessionKeysSkipped()) {
+    if (ResponseJson.read(result, ListingResponse.class).secretsSkipped()) {
       err.println(
           "ssyncdctl: Secret session keys were not searched. Only root and the group in"
               + " control.secrets may search them.\n"

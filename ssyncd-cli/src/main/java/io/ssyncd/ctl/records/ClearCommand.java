@@ -2,7 +2,7 @@ package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.ClearResponse;
+import io.ssyncd.cli.response.RecordResponses.ClearResponse;
 import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.args.RecordKindLabels;
@@ -73,8 +73,8 @@ public final class ClearCommand extends BaseCommand {
       context.printJsonWithFormatVersion(response.result());
     } else {
       context.err().println("Cleared " + selection + ".");
-      for (Map.Entry<String, Long> table :
-          new ClearResponse(response.result()).removedRecordCounts().entrySet()) {
+      for (Map.Entry<String, Integer> table :
+          response.as(ClearResponse.class).emptied().entrySet()) {
         context
             .err()
             .println(

@@ -1,10 +1,11 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.SearchResponse;
-import io.ssyncd.cli.response.SearchResponse.LogPosition;
-import io.ssyncd.cli.response.SearchResponse.LogRange;
-import io.ssyncd.cli.response.SearchResponse.Match;
+import io.ssyncd.cli.response.RecordResponses.Counter;
+import io.ssyncd.cli.response.RecordResponses.FindResponse;
+import io.ssyncd.cli.response.RecordResponses.LogPosition;
+import io.ssyncd.cli.response.RecordResponses.LogRange;
+import io.ssyncd.cli.response.RecordResponses.Match;
 import io.ssyncd.ctl.args.RecordFilterOptions;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -61,63 +62,61 @@ public final class FindCommand extends BaseCommand {
     } else if (response.exitCode() == ExitCode.NOT_FOUND) {
       context.err().println("ssyncdctl: No record matches that key or address.");
     } else if (response.exitCode() == ExitCode.OK) {
-      context.printUtf8(formatMatches(new SearchResponse(response.result())));
+      context.printUtf8(formatMatches(response.as(FindResponse.class)));
     }
     return response.exitCode();
   }
 
-  public static String formatMatches(SearchResponse searchResponse) {
+  public static String formatMatches(FindResponse searchResponse) {
     StringBuilder out = new StringBuilder();
     for (Match match : searchResponse.matches()) {
       out.append(out.length() == 0 ? "" : "\n");
-      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(match)));
-      out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match)));
+      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(match.record())));
+      out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match.record())));
       out.append(
           WordWrapper.wrap(
-              "  ",
-              "    ",
-              formatBackendAssignmentHistory(match, searchResponse.searchedLogRange())));
+              "  ", "    ", formatBackendAssignmentHistory(match, searchResponse.log())));
     }
     String heading = "";
-    for (SearchResponse.Counter counter : searchResponse.counters()) {
-      if (!heading.equals(RecordText.describeLocationAndKey(counter))) {
-        heading = RecordText.describeLocationAndKey(counter);
+    for (Counter counter : searchResponse.counters()) {
+      if (!heading.equals(RecordText.describeLocationAndKey(counter.record()))) {
+        heading = RecordText.describeLocationAndKey(counter.record());
         out.append(out.length() == 0 ? "" : "\n").append(WordWrapper.wrap("", "  ", heading));
       }
-      String count = "on " + counter.balancer() + ": " + RecordText.describeValue(counter);
+      String count = "on " + counter.member() + ": " + RecordText.describeValue(counter.record());
       out.append(WordWrapper.wrap("  ", "    ", count));
     }
-    if (searchResponse.hasMoreMatches()) {
+    if (searchResponse.more()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();
   }
 
   private static String formatBackendAssignmentHistory(Match match, LogRange searchedLogRange) {
-    LogPosition since = match.logPositionOfBackendAssignment();
-    if (!since.hasLogIndex()) {
+    LogPosition since = match.since().position();
+    if (since.index().isEmpty()) {
       return "assigned before log index "
-          + searchedLogRange.firstIndex()
+          + searchedLogRange.from().orElse(0L)
           + " (the oldest entry in the Raft log)";
     }
     String description =
         "assigned at log index "
-            + since.logIndex()
+            + since.index().get()
             + ", "
-            + TimeText.formatTimestamp(since.logEntryTime());
-    if (!since.isConfirmedBackendAssignment()) {
+            + TimeText.formatTimestamp(since.at().orElse(""));
+    if (!match.since().certain()) {
       description +=
           "; first assigned possibly before index "
-              + searchedLogRange.firstIndex()
+              + searchedLogRange.from().orElse(0L)
               + " (the oldest entry in the Raft log)";
     }
-    LogPosition latest = match.positionOfLastUpdate();
-    return latest.hasLogIndex() && latest.logIndex() == since.logIndex()
+    LogPosition latest = match.latest();
+    return latest.index().equals(since.index())
         ? description
         : description
             + "; last updated at index "
-            + latest.logIndex()
+            + latest.index().orElse(0L)
             + ", "
-            + TimeText.formatTimestamp(latest.logEntryTime());
+            + TimeText.formatTimestamp(latest.at().orElse(""));
   }
 }

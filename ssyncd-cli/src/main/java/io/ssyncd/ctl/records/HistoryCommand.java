@@ -1,10 +1,10 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.RecordChangeView;
-import io.ssyncd.cli.response.SearchResponse;
-import io.ssyncd.cli.response.SearchResponse.LogRange;
-import io.ssyncd.cli.response.SearchResponse.RecordHistoryView;
+import io.ssyncd.cli.response.RecordResponses.HistoryResponse;
+import io.ssyncd.cli.response.RecordResponses.LogRange;
+import io.ssyncd.cli.response.RecordResponses.RecordChangeView;
+import io.ssyncd.cli.response.RecordResponses.RecordHistoryView;
 import io.ssyncd.ctl.args.RecordFilterOptions;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -73,46 +73,46 @@ public final class HistoryCommand extends BaseCommand {
           .err()
           .println(
               "ssyncdctl: No log entry matches that key or address. The Raft log begins at index "
-                  + new SearchResponse(response.result()).searchedLogRange().firstIndex()
+                  + response.as(HistoryResponse.class).log().from().orElse(0L)
                   + ".");
     } else if (response.exitCode() == ExitCode.OK) {
-      context.printUtf8(formatHistory(new SearchResponse(response.result())));
+      context.printUtf8(formatHistory(response.as(HistoryResponse.class)));
     }
     return response.exitCode();
   }
 
-  public static String formatHistory(SearchResponse searchResponse) {
+  public static String formatHistory(HistoryResponse searchResponse) {
     StringBuilder out = new StringBuilder();
-    LogRange log = searchResponse.searchedLogRange();
-    out.append("The Raft log covers index ").append(log.firstIndex());
-    out.append(" to ").append(log.lastIndex()).append(".\n");
-    for (RecordHistoryView record : searchResponse.recordHistories()) {
+    LogRange log = searchResponse.log();
+    out.append("The Raft log covers index ").append(log.from().orElse(0L));
+    out.append(" to ").append(log.to().orElse(0L)).append(".\n");
+    for (RecordHistoryView record : searchResponse.records()) {
       out.append('\n');
-      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(record)));
-      if (record.omittedChangeCount() > 0) {
+      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(record.key())));
+      if (record.older() > 0) {
         out.append("  ")
-            .append(record.omittedChangeCount())
+            .append(record.older())
             .append(" older changes are omitted. Raise --limit to list them.\n");
       }
       for (RecordChangeView change : record.changes()) {
         out.append(
             WordWrapper.wrap(
                 "  "
-                    + ColumnFormatter.alignRight(change.logIndexAsText(), 10)
+                    + ColumnFormatter.alignRight(Long.toString(change.index()), 10)
                     + "  "
-                    + TimeText.formatTimestamp(change.changedAt())
+                    + TimeText.formatTimestamp(change.at())
                     + "  "
-                    + ColumnFormatter.alignLeft(change.changeType(), 8),
+                    + ColumnFormatter.alignLeft(change.op(), 8),
                 " ".repeat(44),
-                RecordText.describeValue(change)));
+                RecordText.describeValue(change.values())));
       }
       if (record.changes().isEmpty()) {
         out.append("  The record has not changed since the oldest entry in the Raft log.\n");
-      } else if (!record.isStillInReplicatedState()) {
+      } else if (!record.held()) {
         out.append("  The record no longer exists.\n");
       }
     }
-    if (searchResponse.hasMoreMatches()) {
+    if (searchResponse.more()) {
       out.append("\nMore records match. Narrow the search with --kind or --scope.\n");
     }
     return out.toString();

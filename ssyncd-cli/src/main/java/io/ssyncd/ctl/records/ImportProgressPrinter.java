@@ -4,7 +4,8 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ImportResponse;
 import io.ssyncd.cli.response.ImportResponse.LegacyMessageCounts;
-import io.ssyncd.cli.response.RecordCountView;
+import io.ssyncd.cli.response.RecordResponses.RecordCountView;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlClient;
 import io.ssyncd.ctl.client.IoErrorText;
@@ -60,7 +61,9 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
   public void onItem(ObjectNode report) {
     lastReport = report;
     if (terminal) {
-      context.err().print(ERASE_LINE + formatProgressLine(new ImportResponse(report)));
+      context
+          .err()
+          .print(ERASE_LINE + formatProgressLine(ResponseJson.read(report, ImportResponse.class)));
       context.err().flush();
     }
   }
@@ -106,7 +109,8 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     if (context.isJsonOutput()) {
       context.printJson(report);
     } else {
-      formatReport(new ImportResponse(report)).forEach(line -> context.printUtf8(line + "\n"));
+      formatReport(ResponseJson.read(report, ImportResponse.class))
+          .forEach(line -> context.printUtf8(line + "\n"));
     }
     context.flush();
   }
@@ -114,17 +118,17 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
   private static String formatProgressLine(ImportResponse report) {
     return "%s: %d sessions, %d recent entries, %s, %d s"
         .formatted(
-            report.isConnectedToLegacyMaster() ? "connected" : "not connected",
+            report.connected() ? "connected" : "not connected",
             sumRecordCountsOfKind(report, "http"),
             sumRecordCountsOfKind(report, "recent"),
-            report.isInitialTransferComplete() ? "up to date" : "receiving existing records",
-            report.elapsedSeconds());
+            report.complete() ? "up to date" : "receiving existing records",
+            report.seconds());
   }
 
   private static long sumRecordCountsOfKind(ImportResponse report, String kind) {
     long count = 0;
-    for (RecordCountView scope : report.recordCountsPerFarmOrTable()) {
-      count += scope.kind().equals(kind) ? scope.recordCount() : 0;
+    for (RecordCountView scope : report.scopes()) {
+      count += scope.kind().equals(kind) ? scope.count() : 0;
     }
     return count;
   }
@@ -134,42 +138,38 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
     lines.add(
         "legacy master %s: %s, %d s, %s"
             .formatted(
-                TerminalEscaper.escape(report.legacyMasterAddress()),
-                formatConnectionCount(report.legacyMasterConnectionCount()),
-                report.elapsedSeconds(),
-                report.isInitialTransferComplete()
-                    ? "all records received"
-                    : "transfer INCOMPLETE"));
+                TerminalEscaper.escape(report.master()),
+                formatConnectionCount(report.connections()),
+                report.seconds(),
+                report.complete() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      LegacyMessageCounts counts = report.outcomeCountsForKind(kind);
+      LegacyMessageCounts counts =
+          report.countsByKind().getOrDefault(kind, ResponseJson.empty(LegacyMessageCounts.class));
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(
                   kind,
-                  counts.receivedMessageCount(),
-                  counts.addedRecordCount(),
-                  counts.updatedRecordCount(),
-                  counts.alreadyUpToDateRecordCount(),
-                  counts.skippedTimestampUpdateCount(),
-                  counts.skippedOlderRecordCount(),
-                  counts.expiredOnArrivalRecordCount()));
+                  counts.frames(),
+                  counts.added(),
+                  counts.updated(),
+                  counts.unchanged(),
+                  counts.thinned(),
+                  counts.older(),
+                  counts.expired()));
       lines.add(
           "  deletions: %d applied, %d pending, %d not applied"
-              .formatted(
-                  counts.appliedDeletionCount(),
-                  counts.delayedDeletionCount(),
-                  counts.skippedDeletionCount()));
-      for (Map.Entry<String, Long> reason : counts.refusalCountsByReason().entrySet()) {
+              .formatted(counts.removed(), counts.held(), counts.kept()));
+      for (Map.Entry<String, Long> reason : counts.refused().entrySet()) {
         lines.add("  refused, " + reason.getKey() + ": " + reason.getValue());
       }
     }
-    lines.add("ignored requests to clear all records: " + report.ignoredClearRequestCount());
-    for (RecordCountView scope : report.recordCountsPerFarmOrTable()) {
+    lines.add("ignored requests to clear all records: " + report.clearsIgnored());
+    for (RecordCountView scope : report.scopes()) {
       lines.add(
           "%s %s: %d"
-              .formatted(scope.kind(), TerminalEscaper.escape(scope.scope()), scope.recordCount()));
+              .formatted(scope.kind(), TerminalEscaper.escape(scope.scope()), scope.count()));
     }
-    report.notesForOperator().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
+    report.notes().forEach(note -> lines.add("note: " + TerminalEscaper.escape(note)));
     return lines;
   }
 

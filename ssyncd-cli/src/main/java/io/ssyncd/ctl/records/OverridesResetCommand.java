@@ -1,7 +1,7 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.PurgeResponse;
+import io.ssyncd.cli.response.RecordResponses.OverridesResetResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -71,6 +71,7 @@ final class OverridesResetCommand extends BaseCommand {
   }
 
   private static String formatCounts(DaemonResponse response) {
-    return PurgeCommand.formatRecordCounts(new PurgeResponse(response.result()), "override");
+    return PurgeCommand.formatRecordCounts(
+        response.as(OverridesResetResponse.class).scopes(), "override");
   }
 }

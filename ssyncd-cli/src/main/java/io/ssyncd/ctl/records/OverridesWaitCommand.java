@@ -117,11 +117,13 @@ final class OverridesWaitCommand extends BaseCommand {
     try (TerminalProgressLine progress = context.startProgress("waiting")) {
       response = poll(context, request, progress);
     }
-    OverridesWaitResponse result = new OverridesWaitResponse(response.result());
+    OverridesWaitResponse result = response.as(OverridesWaitResponse.class);
     int exitCode =
         context.printResponse(
-            response, json -> describe(result.balancers(), target + " on ", "\n") + "\n");
-    String pending = names(result.balancers("pending"));
+            response,
+            OverridesWaitResponse.class,
+            last -> describe(last.balancers(), target + " on ", "\n") + "\n");
+    String pending = names(result.balancersWith("pending"));
     if (!pending.isEmpty()) {
       context
           .err()
@@ -130,7 +132,7 @@ final class OverridesWaitCommand extends BaseCommand {
                   + " check ssyncdctl status and haproxy.server-states.%n",
               target, pending);
     }
-    String unknown = names(result.balancers("unknown"));
+    String unknown = names(result.balancersWith("unknown"));
     if (!unknown.isEmpty()) {
       context
           .err()
@@ -156,9 +158,9 @@ final class OverridesWaitCommand extends BaseCommand {
         if (response.exitCode() == ExitCode.OK || System.nanoTime() - deadline >= 0) {
           return response;
         }
-        OverridesWaitResponse result = new OverridesWaitResponse(response.result());
+        OverridesWaitResponse result = response.as(OverridesWaitResponse.class);
         request.put("server", result.server()).put("address", result.address());
-        detail = describe(result.balancers("pending", "unknown"), "", "; ");
+        detail = describe(result.balancersWith("pending", "unknown"), "", "; ");
       } catch (ControlException e) {
         // A restarting daemon refuses requests in several ways until its endpoint is open.
         boolean temporary =

@@ -98,7 +98,7 @@ public final class PurgeCommand extends BaseCommand {
       context.warnIfSecretSessionKeysSkipped(found.result());
       String question =
           "Purge "
-              + formatRecordCounts(new PurgeResponse(found.result()), "record")
+              + formatRecordCounts(found.as(PurgeResponse.class).scopes(), "record")
               + " from all members?";
       if (!context.confirm(question, "Cancelled. No records were purged.")) {
         return 0;
@@ -107,8 +107,7 @@ public final class PurgeCommand extends BaseCommand {
     DaemonResponse response =
         context.sendLongRunningRequest(request.put("dryRun", dryRun), "purging");
     context.warnIfSecretSessionKeysSkipped(response.result());
-    return context.printResponse(
-        response, json -> PurgeCommand.formatResult(new PurgeResponse(json)));
+    return context.printResponse(response, PurgeResponse.class, PurgeCommand::formatResult);
   }
 
   private ObjectNode buildRequest() {
@@ -132,30 +131,30 @@ public final class PurgeCommand extends BaseCommand {
   }
 
   static String formatResult(PurgeResponse result) {
-    boolean dry = result.purgeOutcome().equals("dry-run");
+    boolean dry = result.result().equals("dry-run");
     StringBuilder out = new StringBuilder(dry ? "would purge " : "purged ");
-    out.append(formatRecordCounts(result, "record")).append('\n');
-    ErasureProgress members = result.diskErasureProgress();
-    appendListIfNotEmpty(out, members.membersFinishedErasing(), "Erased from disk on: ");
+    out.append(formatRecordCounts(result.scopes(), "record")).append('\n');
+    ErasureProgress members = result.members();
+    appendListIfNotEmpty(out, members.done(), "Erased from disk on: ");
     appendListIfNotEmpty(
         out,
-        members.membersWithPendingErasure(),
+        members.open(),
         "NOT YET erased from disk on these members (rerun purge to check again): ");
     appendListIfNotEmpty(
         out,
-        members.unreachableMembers(),
+        members.away(),
         "NOT ERASED on these unreachable members (purge again when they return): ");
     appendListIfNotEmpty(
         out,
-        result.kernelTablesAndMapsNotPurged(),
+        result.stays(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
     return out.toString();
   }
 
-  static String formatRecordCounts(PurgeResponse result, String noun) {
+  static String formatRecordCounts(List<FarmOrTableRecordCount> scopes, String noun) {
     long sum = 0;
     StringBuilder countsByScope = new StringBuilder();
-    for (FarmOrTableRecordCount scope : result.purgedRecordCounts()) {
+    for (FarmOrTableRecordCount scope : scopes) {
       sum += scope.records();
       countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
       countsByScope.append(scope.kind()).append(' ');

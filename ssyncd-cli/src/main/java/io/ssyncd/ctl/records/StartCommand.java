@@ -1,6 +1,6 @@
 package io.ssyncd.ctl.records;
 
-import io.ssyncd.cli.response.StartStopResponse;
+import io.ssyncd.cli.response.RecordResponses.StartStopResponse;
 import io.ssyncd.ctl.args.RecordKindAndFarmArguments;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -36,7 +36,7 @@ public final class StartCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = sendStartRequest(context);
-    boolean wasStopped = new StartStopResponse(response.result()).wasReplicationOffBeforeRequest();
+    boolean wasStopped = response.as(StartStopResponse.class).first();
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else {

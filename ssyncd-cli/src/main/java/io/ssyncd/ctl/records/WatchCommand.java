@@ -3,7 +3,9 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.RecordChangeView;
+import io.ssyncd.cli.response.RecordResponses.WatchItem;
+import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.args.RecordFilterOptions;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
@@ -89,8 +91,9 @@ public final class WatchCommand extends BaseCommand {
               request,
               item -> {
                 context.warnIfSecretSessionKeysSkipped(item);
-                if (new RecordChangeView(item).hasChangeType()) {
-                  printRecordChange(context, item);
+                WatchItem change = ResponseJson.read(item, WatchItem.class);
+                if (!change.op().isEmpty()) {
+                  printRecordChange(context, item, change);
                   if (++seen[0] == count) {
                     throw new ChangeLimitReachedException();
                   }
@@ -102,17 +105,18 @@ public final class WatchCommand extends BaseCommand {
     }
   }
 
-  private static void printRecordChange(CliContext context, ObjectNode item) {
+  private static void printRecordChange(CliContext context, ObjectNode item, WatchItem change) {
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(item);
     } else {
-      context.printUtf8(formatRecordChange(new RecordChangeView(item)) + "\n");
+      context.printUtf8(formatRecordChange(change) + "\n");
     }
     context.flush();
   }
 
-  static String formatRecordChange(RecordChangeView item) {
-    String op = item.changeType();
+  static String formatRecordChange(WatchItem change) {
+    String op = change.op();
+    RecordView item = change.record();
     String location =
         switch (op) {
           case "restored" -> "all records";
@@ -124,6 +128,6 @@ public final class WatchCommand extends BaseCommand {
         };
     String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";
     return TerminalEscaper.escape(
-        item.logIndex() + " " + ColumnFormatter.alignLeft(op, 8) + " " + location + value);
+        change.index() + " " + ColumnFormatter.alignLeft(op, 8) + " " + location + value);
   }
 }

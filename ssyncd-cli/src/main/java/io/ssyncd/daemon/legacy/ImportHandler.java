@@ -1,6 +1,10 @@
 package io.ssyncd.daemon.legacy;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ImportResponse;
+import io.ssyncd.cli.response.ImportResponse.LegacyMessageCounts;
+import io.ssyncd.cli.response.ImportResponse.MasterTime;
+import io.ssyncd.cli.response.RecordResponses.RecordCountView;
 import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -11,6 +15,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.source.pair.DumpEnd;
 import io.ssyncd.source.pair.ImportOptions;
 import io.ssyncd.source.pair.ImportOverException;
 import io.ssyncd.source.pair.ImportReport;
@@ -21,6 +26,11 @@ import io.ssyncd.source.pair.MasterAbsentException;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -121,8 +131,10 @@ public final class ImportHandler implements ControlHandler {
     try {
       ImportReport report = runImportAndReleasePermit(run, reply);
       log.info("The import from the legacy master {} is complete.", report.master());
-      reply.sendResult(
-          LegacyImportProgressJson.exitCode(report), LegacyImportProgressJson.toJson(report));
+      boolean refused =
+          report.tableFull() > 0
+              || report.counts().values().stream().anyMatch(counts -> !counts.refused().isEmpty());
+      reply.sendResult(refused ? ExitCode.REFUSED : ExitCode.OK, toResponse(report));
     } catch (ImportOverException | MasterAbsentException e) {
       reply.sendError(ExitCode.TRY_AGAIN, String.valueOf(e.getMessage()));
     } catch (IOException gone) {
@@ -157,7 +169,7 @@ public final class ImportHandler implements ControlHandler {
   private record ClientProgressReporter(ControlResponse reply) implements ImportRun.Progress {
     @Override
     public void at(ImportReport report) throws IOException {
-      reply.sendItem(LegacyImportProgressJson.toJson(report));
+      reply.sendItem(toResponse(report));
       reply.flush();
     }
 
@@ -180,5 +192,57 @@ public final class ImportHandler implements ControlHandler {
           "the duration of an import must be between 1 ms and " + MAX_DURATION.toDays() + " days");
     }
     return new Until(End.TIME, Duration.ofMillis(millis));
+  }
+
+  private static ImportResponse toResponse(ImportReport report) {
+    List<RecordCountView> scopes = new ArrayList<>();
+    report
+        .scopes()
+        .forEach(
+            (scope, count) ->
+                scopes.add(
+                    new RecordCountView(
+                        scope.kind().word(), scope.name(), count, Optional.empty())));
+    Map<String, LegacyMessageCounts> counts = new LinkedHashMap<>();
+    report.counts().forEach((kind, each) -> counts.put(kind.word(), toView(each)));
+    return new ImportResponse(
+        1,
+        report.master(),
+        report.connected(),
+        report.connections(),
+        Optional.of(report.lastError()).filter(error -> !error.isEmpty()),
+        report.seconds(),
+        report.dumpEnded() != DumpEnd.How.NOT_YET,
+        report.dumpEnded().name().toLowerCase(Locale.ROOT).replace('_', '-'),
+        counts,
+        report.clears(),
+        report.absent(),
+        report.tableFull(),
+        toView(report.time()),
+        scopes,
+        report.notes());
+  }
+
+  private static LegacyMessageCounts toView(ImportReport.Counts counts) {
+    return new LegacyMessageCounts(
+        counts.frames(),
+        counts.added(),
+        counts.updated(),
+        counts.unchanged(),
+        counts.thinned(),
+        counts.older(),
+        counts.expired(),
+        counts.removed(),
+        counts.held(),
+        counts.kept(),
+        counts.refused());
+  }
+
+  private static MasterTime toView(ImportReport.Time time) {
+    return new MasterTime(
+        time.jiffiesPerSecond(),
+        time.measured().stream().boxed().findAny(),
+        time.anchored(),
+        time.sessionLagMs().stream().boxed().findAny());
   }
 }

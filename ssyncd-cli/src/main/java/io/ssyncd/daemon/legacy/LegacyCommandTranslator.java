@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.LegacyListingWriter;
+import io.ssyncd.cli.response.RecordResponses.StartStopResponse;
 import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
@@ -220,7 +221,7 @@ public final class LegacyCommandTranslator {
      * the command concerns sessions, or for all tables if it concerns xt_recent.
      */
     boolean wasReplicationPreviouslyOff() {
-      return result.path("first").asBoolean();
+      return ResponseJson.read(result, StartStopResponse.class).first();
     }
 
     @Override

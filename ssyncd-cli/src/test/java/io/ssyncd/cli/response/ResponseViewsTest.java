@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.entry;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.cli.response.RecordResponses.ClearResponse;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 
@@ -60,7 +61,7 @@ class ResponseViewsTest {
 
   @Test
   void listsDeletionCountsPerTableInResponseOrder() throws IOException {
-    assertThat(new ClearResponse(json("{'emptied':{'z':2,'a':1}}")).removedRecordCounts())
-        .containsExactly(entry("z", 2L), entry("a", 1L));
+    assertThat(ResponseJson.read(json("{'emptied':{'z':2,'a':1}}"), ClearResponse.class).emptied())
+        .containsExactly(entry("z", 2), entry("a", 1));
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.cli.response.ImportResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.Main;
 import io.ssyncd.ctl.terminal.Terminal;
 import java.io.ByteArrayOutputStream;
@@ -39,7 +40,7 @@ class ImportProgressPrinterTest {
         """;
     assertThat(
             ImportProgressPrinter.formatReport(
-                new ImportResponse(new ObjectMapper().readTree(json))))
+                ResponseJson.read(new ObjectMapper().readTree(json), ImportResponse.class)))
         .contains(
             "legacy master 10.0.0.1:7777: connected 2 times, 12 s, all records received",
             "http: 12 messages: 10 added, 1 updated, 0 unchanged, 0 skipped refreshes, 0 outdated,"

@@ -3,6 +3,7 @@ package io.ssyncd.ctl.records;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.cli.response.PurgeResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
@@ -12,11 +13,12 @@ class PurgeTextTest {
   void listsPurgedRecordCountsAndMembers() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
-                new PurgeResponse(
+                ResponseJson.read(
                     JsonText.parse(
                         "{\"result\":\"done\",\"scopes\":[{\"kind\":\"http\",\"scope\":\"f1\","
                             + "\"records\":2},{\"kind\":\"recent\",\"scope\":\"T1\",\"records\":1}],"
-                            + "\"members\":{\"done\":[\"lb1\",\"lb2\"],\"open\":[],\"away\":[]}}"))))
+                            + "\"members\":{\"done\":[\"lb1\",\"lb2\"],\"open\":[],\"away\":[]}}"),
+                    PurgeResponse.class)))
         .isEqualTo(
             "purged 3 records: http f1 2, recent T1 1\n" + "Erased from disk on: lb1, lb2\n");
   }
@@ -25,10 +27,11 @@ class PurgeTextTest {
   void purgeReportListsMembersThatHaveNotErasedRecords() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
-                new PurgeResponse(
+                ResponseJson.read(
                     JsonText.parse(
                         "{\"result\":\"incomplete\",\"scopes\":[],"
-                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[\"lb2\"],\"away\":[\"lb3\"]}}"))))
+                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[\"lb2\"],\"away\":[\"lb3\"]}}"),
+                    PurgeResponse.class)))
         .isEqualTo(
             "purged 0 records\n"
                 + "Erased from disk on: lb1\n"
@@ -40,11 +43,12 @@ class PurgeTextTest {
   void warnsThatIncompletelyPurgedRecordsWillReplicateAgain() throws IOException {
     assertThat(
             PurgeCommand.formatResult(
-                new PurgeResponse(
+                ResponseJson.read(
                     JsonText.parse(
                         "{\"result\":\"incomplete\",\"scopes\":[{\"kind\":\"custom\","
                             + "\"scope\":\"cellar\",\"records\":1}],\"stays\":[\"custom cellar\"],"
-                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[],\"away\":[]}}"))))
+                            + "\"members\":{\"done\":[\"lb1\"],\"open\":[],\"away\":[]}}"),
+                    PurgeResponse.class)))
         .isEqualTo(
             "purged 1 record: custom cellar 1\n"
                 + "Erased from disk on: lb1\n"

@@ -6,9 +6,10 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.StatusSummary;
+import io.ssyncd.cli.response.RecordResponses.FindResponse;
+import io.ssyncd.cli.response.RecordResponses.HistoryResponse;
 import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.cli.response.ResponseJson;
-import io.ssyncd.cli.response.SearchResponse;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.ctl.client.DaemonResponse;
@@ -582,7 +583,7 @@ class LayoutsTest {
     match.put("lastAccessMs", 1_767_225_600_000L);
     match.putObject("since").put("index", 120).put("at", NOW.toString()).put("certain", false);
     match.putObject("latest").put("index", 130).put("at", NOW.toString());
-    String text = FindCommand.formatMatches(new SearchResponse(found));
+    String text = FindCommand.formatMatches(ResponseJson.read(found, FindResponse.class));
     assertFits80Columns(text);
     assertThat(text.replaceAll("\\s+", " "))
         .contains(
@@ -590,7 +591,9 @@ class LayoutsTest {
         .contains("at log index 120", "possibly before index 100", "updated at index 130");
 
     match.putObject("since").putNull("index").putNull("at").put("certain", true);
-    assertThat(FindCommand.formatMatches(new SearchResponse(found)).replaceAll("\\s+", " "))
+    assertThat(
+            FindCommand.formatMatches(ResponseJson.read(found, FindResponse.class))
+                .replaceAll("\\s+", " "))
         .contains("assigned before log index 100");
   }
 
@@ -607,7 +610,7 @@ class LayoutsTest {
     put.put("ttl", 64).put("lastSeenMs", 1_767_225_600_000L);
     put.putArray("stampsMs").add(1_767_225_600_000L);
     changes.addObject().put("index", 130).put("at", NOW.toString()).put("op", "clear");
-    String text = HistoryCommand.formatHistory(new SearchResponse(history));
+    String text = HistoryCommand.formatHistory(ResponseJson.read(history, HistoryResponse.class));
 
     assertThat(text).contains("index 100 to 912", "3 older", "no longer exists");
     assertFits80Columns(text);

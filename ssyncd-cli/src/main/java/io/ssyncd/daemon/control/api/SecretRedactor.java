@@ -180,14 +180,6 @@ public final class SecretRedactor {
   }
 
   /**
-   * Sets the JSON field "secretsSkipped" in the response if a search skipped secret keys that the
-   * client may not see.
-   */
-  public ObjectNode withSecretsSkippedFlag(ObjectNode response) {
-    return skipped ? response.put("secretsSkipped", true) : response;
-  }
-
-  /**
    * Returns a function that formats a checksum of the replicated state for this client.
    *
    * <p>If the state contains secret session keys that the client may not see, the function replaces

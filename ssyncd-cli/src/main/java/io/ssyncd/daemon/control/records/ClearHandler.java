@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.RecordResponses.ClearResponse;
 import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -46,9 +46,6 @@ public final class ClearHandler implements ControlHandler {
           "there is nothing to clear: neither the cluster nor this host has records of " + scope);
       return;
     }
-    ObjectNode result = JsonNodeFactory.instance.objectNode().put("first", false);
-    ObjectNode emptied = result.putObject("emptied");
-    cleared.forEach((table, rows) -> emptied.put(table.name(), rows));
-    reply.sendResult(ExitCode.OK, result);
+    reply.sendResult(ExitCode.OK, ClearResponse.of(cleared));
   }
 }

@@ -1,7 +1,17 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.RecordResponses.Assignment;
+import io.ssyncd.cli.response.RecordResponses.Counter;
+import io.ssyncd.cli.response.RecordResponses.FindResponse;
+import io.ssyncd.cli.response.RecordResponses.HistoryResponse;
+import io.ssyncd.cli.response.RecordResponses.LogPosition;
+import io.ssyncd.cli.response.RecordResponses.LogRange;
+import io.ssyncd.cli.response.RecordResponses.Match;
+import io.ssyncd.cli.response.RecordResponses.RecordChangeView;
+import io.ssyncd.cli.response.RecordResponses.RecordHistoryView;
+import io.ssyncd.cli.response.RecordView;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -24,8 +34,8 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Predicate;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Handles the {@code find} and {@code history} requests, which show a client's current records and
@@ -49,53 +59,51 @@ public final class FindAndHistoryHandlers {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     Predicate<SessionKey> keyFilter = parseKeyFilter(request, redactor);
-    ObjectNode document = LocalReplicaRead.begin(node).put("version", 1);
+    Optional<String> notice = LocalReplicaRead.begin(node);
     List<SessionRecord> found =
         RecordDisplayOrder.sortForDisplay(node.find(keyFilter, Histories.MAX_RECORDS), redactor);
     Map<SessionKey, RecordHistory> historyByKey = new HashMap<>();
-    ArrayNode matches = document.putArray("matches");
-    ObjectNode log = document.putObject("log");
-    if (found.isEmpty()) {
-      log.putNull("from").putNull("to");
-    } else {
+    LogRange log = ResponseJson.empty(LogRange.class);
+    if (!found.isEmpty()) {
       LogHistory history = node.history(keyFilter, 1);
-      log.put("from", history.from()).put("to", history.to());
+      log = LogRange.of(history.from(), history.to());
       history.records().forEach(record -> historyByKey.put(record.key(), record));
     }
+    List<Match> matches = new ArrayList<>();
     for (SessionRecord record : found) {
-      ObjectNode match = redactor.recordToJson(record);
       RecordHistory history = historyByKey.get(record.key());
       RecordChange origin = history == null ? null : history.origin();
-      putLogIndexAndTimestamp(match.putObject("since"), origin)
-          .put("certain", origin == null || history == null || history.certain());
+      Assignment since =
+          new Assignment(
+              LogPosition.of(origin), origin == null || history == null || history.certain());
       RecordChange latest =
           history == null || history.changes().isEmpty()
               ? null
               : history.changes().get(history.changes().size() - 1);
-      putLogIndexAndTimestamp(match.putObject("latest"), latest);
-      matches.add(match);
+      matches.add(
+          new Match(new RecordView(redactor.recordToJson(record)), since, LogPosition.of(latest)));
     }
-    List<ObjectNode> counters = findCounters(keyFilter, redactor);
-    document.putArray("counters").addAll(counters);
-    document.put("more", Math.max(found.size(), counters.size()) == Histories.MAX_RECORDS);
+    List<Counter> counters = findCounters(keyFilter, redactor);
+    boolean more = Math.max(found.size(), counters.size()) == Histories.MAX_RECORDS;
     reply.sendResult(
         exitCodeForSearchResult(found.isEmpty() ? counters : found, redactor),
-        redactor.withSecretsSkippedFlag(document));
+        new FindResponse(
+            notice, 1, matches, log, counters, more, redactor.wereSecretKeysExcludedFromSearch()));
   }
 
   /** Returns each balancer's entries in the summed tables, ordered by table, key and balancer. */
-  private List<ObjectNode> findCounters(Predicate<SessionKey> keyFilter, SecretRedactor redactor) {
-    List<ObjectNode> found = new ArrayList<>();
+  private List<Counter> findCounters(Predicate<SessionKey> keyFilter, SecretRedactor redactor) {
+    List<Counter> found = new ArrayList<>();
     node.visitSummedCounters(
         (member, entry) -> {
           if (found.size() < Histories.MAX_RECORDS && keyFilter.test(entry.key())) {
-            found.add(redactor.recordToJson(entry).put("member", member));
+            found.add(new Counter(new RecordView(redactor.recordToJson(entry)), member));
           }
         });
     found.sort(
-        Comparator.comparing((ObjectNode each) -> each.path("scope").asText())
-            .thenComparing(each -> each.path("key").asText())
-            .thenComparing(each -> each.path("member").asText()));
+        Comparator.comparing((Counter each) -> each.record().scope())
+            .thenComparing(each -> each.record().key())
+            .thenComparing(Counter::member));
     return found;
   }
 
@@ -112,16 +120,6 @@ public final class FindAndHistoryHandlers {
         : ExitCode.NOT_FOUND;
   }
 
-  /**
-   * Adds the log index and time of a change. Both are null if the change is older than the retained
-   * Raft log.
-   */
-  private static ObjectNode putLogIndexAndTimestamp(ObjectNode to, @Nullable RecordChange change) {
-    return change == null
-        ? to.putNull("index").putNull("at")
-        : to.put("index", change.index()).put("at", formatTimestamp(change.atMs()));
-  }
-
   private void handleHistory(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     int limit = request.path("limit").asInt(DEFAULT_CHANGE_LIMIT);
@@ -130,33 +128,35 @@ public final class FindAndHistoryHandlers {
           "the limit must be between 1 and " + Histories.MAX_CHANGES);
     }
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    ObjectNode document = LocalReplicaRead.begin(node).put("version", 1);
+    Optional<String> notice = LocalReplicaRead.begin(node);
     LogHistory history = node.history(parseKeyFilter(request, redactor), limit);
-    document.putObject("log").put("from", history.from()).put("to", history.to());
-    ArrayNode records = document.putArray("records");
+    List<RecordHistoryView> records = new ArrayList<>();
     for (RecordHistory record : history.records()) {
-      ObjectNode item = redactor.keyToJson(record.key());
-      item.put("held", node.table().get(record.key()) != null);
-      item.put("older", record.older());
-      ArrayNode changes = item.putArray("changes");
-      for (RecordChange change : record.changes()) {
-        ObjectNode at =
-            changes
-                .addObject()
-                .put("index", change.index())
-                .put("at", formatTimestamp(change.atMs()))
-                .put("op", change.what().name().toLowerCase(Locale.ROOT));
-        SessionRecord after = change.record();
-        if (after != null) {
-          at.setAll(redactor.valuesToJson(after));
-        }
-      }
-      records.add(item);
+      records.add(
+          new RecordHistoryView(
+              new RecordView(redactor.keyToJson(record.key())),
+              node.table().get(record.key()) != null,
+              record.older(),
+              record.changes().stream().map(change -> toView(change, redactor)).toList()));
     }
-    document.put("more", history.more());
     reply.sendResult(
-        exitCodeForSearchResult(history.records(), redactor),
-        redactor.withSecretsSkippedFlag(document));
+        exitCodeForSearchResult(records, redactor),
+        new HistoryResponse(
+            notice,
+            1,
+            LogRange.of(history.from(), history.to()),
+            records,
+            history.more(),
+            redactor.wereSecretKeysExcludedFromSearch()));
+  }
+
+  private static RecordChangeView toView(RecordChange change, SecretRedactor redactor) {
+    SessionRecord after = change.record();
+    return new RecordChangeView(
+        change.index(),
+        Instant.ofEpochMilli(change.atMs()).toString(),
+        change.what().name().toLowerCase(Locale.ROOT),
+        after == null ? RecordView.NONE : new RecordView(redactor.valuesToJson(after)));
   }
 
   private static Predicate<SessionKey> parseKeyFilter(ObjectNode request, SecretRedactor redactor) {
@@ -165,9 +165,5 @@ public final class FindAndHistoryHandlers {
       throw new IllegalArgumentException("specify a session key or a client address to search for");
     }
     return key -> filter.matchesRecordChange("put", key);
-  }
-
-  private static String formatTimestamp(long ms) {
-    return Instant.ofEpochMilli(ms).toString();
   }
 }

@@ -1,31 +1,26 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
+import java.util.Optional;
 
 /** Keeps the commands that read the local replica from presenting old records as current. */
 final class LocalReplicaRead {
   private LocalReplicaRead() {}
 
   /**
-   * Returns a new result object. If the replica may be behind, its field {@code notice} holds a
-   * warning, which ssyncdctl moves to standard error. Call before the replica is read.
+   * Returns a warning if the replica may be behind. Call before the replica is read.
    *
    * @throws LogUnavailableException if this member was removed
    */
-  static ObjectNode begin(SyncNode node) throws LogUnavailableException {
-    ObjectNode result = JsonNodeFactory.instance.objectNode();
+  static Optional<String> begin(SyncNode node) throws LogUnavailableException {
+
     return switch (node.replicaState()) {
-      case FOLLOWING -> result;
+      case FOLLOWING -> Optional.empty();
       case CUT_OFF, RECOVERED ->
-          result.put(
-              "notice",
-              "There is no quorum, so this member's records may be behind the cluster's.");
+          Optional.of("There is no quorum, so this member's records may be behind the cluster's.");
       case INCOMPLETE ->
-          result.put(
-              "notice",
+          Optional.of(
               "This member has not caught up with a leader since an upgrade or a power failure."
                   + " Its records may be far behind the cluster's, or missing.");
       case REMOVED ->

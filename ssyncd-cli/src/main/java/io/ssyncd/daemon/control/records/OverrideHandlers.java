@@ -1,7 +1,9 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FarmOrTableRecordCount;
+import io.ssyncd.cli.response.RecordResponses.ListingResponse;
+import io.ssyncd.cli.response.RecordResponses.OverridesResetResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -16,6 +18,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
@@ -38,7 +41,7 @@ public final class OverrideHandlers {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     Predicate<SessionRecord> filter = selectRecords(request, redactor);
     node.commitLocalOverrides();
-    ObjectNode result = LocalReplicaRead.begin(node);
+    Optional<String> notice = LocalReplicaRead.begin(node);
     boolean found = false;
     for (Scope scope : node.table().counts().keySet()) {
       if (scope.kind().isOverride()) {
@@ -53,7 +56,7 @@ public final class OverrideHandlers {
         !found && redactor.wereSecretKeysExcludedFromSearch()
             ? ExitCode.NO_PERMISSION
             : ExitCode.OK,
-        redactor.withSecretsSkippedFlag(result));
+        new ListingResponse(notice, redactor.wereSecretKeysExcludedFromSearch()));
   }
 
   private void handleReset(ObjectNode request, ControlResponse reply)
@@ -77,11 +80,14 @@ public final class OverrideHandlers {
       }
     }
     Map<Scope, Integer> counts = node.resetOverrides(selectRecords(request, redactor), dryRun);
-    ObjectNode result = JsonNodeFactory.instance.objectNode().put("version", 1);
-    PurgeHandler.putRecordCounts(result.put("result", dryRun ? "dry-run" : "done"), counts);
+
     reply.sendResult(
         FindAndHistoryHandlers.exitCodeForSearchResult(counts.keySet(), redactor),
-        redactor.withSecretsSkippedFlag(result));
+        new OverridesResetResponse(
+            1,
+            dryRun ? "dry-run" : "done",
+            FarmOrTableRecordCount.listOf(counts),
+            redactor.wereSecretKeysExcludedFromSearch()));
   }
 
   private boolean hasOverrides(String target, SecretRedactor redactor) {

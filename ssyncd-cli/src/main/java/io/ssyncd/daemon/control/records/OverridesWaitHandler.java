@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.OverridesWaitResponse;
+import io.ssyncd.cli.response.OverridesWaitResponse.Balancer;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -14,7 +14,9 @@ import io.ssyncd.haproxy.override.OverrideEndpoint;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
@@ -68,23 +70,16 @@ public final class OverridesWaitHandler implements ControlHandler {
         reports.values().stream()
             .allMatch(
                 each -> each.outcome() == Outcome.REACHED || each.outcome() == Outcome.SKIPPED);
-    ObjectNode result =
-        JsonNodeFactory.instance
-            .objectNode()
-            .put("version", 1)
-            .put("reached", reached)
-            .put("backend", goal.backend())
-            .put("server", goal.server())
-            .put("address", goal.address());
-    ArrayNode balancers = result.putArray("balancers");
+    List<Balancer> balancers = new ArrayList<>();
     reports.forEach(
         (member, report) ->
-            balancers
-                .addObject()
-                .put("name", member)
-                .put("result", report.outcome().name().toLowerCase(Locale.ROOT))
-                .put("text", report.text()));
-    reply.sendResult(reached ? ExitCode.OK : ExitCode.TRY_AGAIN, result);
+            balancers.add(
+                new Balancer(
+                    member, report.outcome().name().toLowerCase(Locale.ROOT), report.text())));
+    reply.sendResult(
+        reached ? ExitCode.OK : ExitCode.TRY_AGAIN,
+        new OverridesWaitResponse(
+            1, reached, goal.backend(), goal.server(), goal.address(), balancers));
   }
 
   private void refuse(ControlResponse reply) throws IOException {

@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FarmOrTableRecordCount;
+import io.ssyncd.cli.response.PurgeResponse;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -19,7 +19,6 @@ import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Predicate;
 
 /**
@@ -30,7 +29,6 @@ import java.util.function.Predicate;
  */
 public final class PurgeHandler implements ControlHandler {
   private static final long MAX_AGE_SECONDS = 100L * 365 * 24 * 3600;
-  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private final SyncNode node;
 
@@ -74,9 +72,17 @@ public final class PurgeHandler implements ControlHandler {
         undeletableScopes.isEmpty()
             ? onlySecretsSkipped ? ExitCode.NO_PERMISSION : ExitCode.OK
             : ExitCode.REFUSED;
+    String result = report.complete() && undeletableScopes.isEmpty() ? "done" : "incomplete";
     reply.sendResult(
         report.complete() ? done : ExitCode.TRY_AGAIN,
-        redactor.withSecretsSkippedFlag(toJson(report, dryRun, undeletableScopes)));
+        new PurgeResponse(
+            1,
+            dryRun ? "dry-run" : result,
+            FarmOrTableRecordCount.listOf(report.purged()),
+            report.index(),
+            new PurgeResponse.ErasureProgress(report.done(), report.open(), report.away()),
+            undeletableScopes.stream().map(Scope::toString).toList(),
+            redactor.wereSecretKeysExcludedFromSearch()));
   }
 
   /**
@@ -139,34 +145,5 @@ public final class PurgeHandler implements ControlHandler {
               + " records, use ssyncdctl clear");
     }
     return record -> all.stream().allMatch(each -> each.test(record));
-  }
-
-  static void putRecordCounts(ObjectNode document, Map<Scope, Integer> counts) {
-    ArrayNode scopes = document.putArray("scopes");
-    for (Map.Entry<Scope, Integer> each : counts.entrySet()) {
-      scopes
-          .addObject()
-          .put("kind", each.getKey().kind().word())
-          .put("scope", each.getKey().name())
-          .put("records", each.getValue());
-    }
-  }
-
-  private static ObjectNode toJson(
-      PurgeReport report, boolean dryRun, List<Scope> tablesWithoutDeleteSupport) {
-    ObjectNode document = JSON.objectNode().put("version", 1);
-    boolean done = report.complete() && tablesWithoutDeleteSupport.isEmpty();
-    document.put("result", dryRun ? "dry-run" : done ? "done" : "incomplete");
-    putRecordCounts(document, report.purged());
-    document.put("index", report.index());
-    ObjectNode members = document.putObject("members");
-    report.done().forEach(members.putArray("done")::add);
-    report.open().forEach(members.putArray("open")::add);
-    report.away().forEach(members.putArray("away")::add);
-    if (!tablesWithoutDeleteSupport.isEmpty()) {
-      tablesWithoutDeleteSupport.forEach(
-          scope -> document.withArray("stays").add(scope.toString()));
-    }
-    return document;
   }
 }

@@ -2,6 +2,10 @@ package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.RecordResponses.ListingResponse;
+import io.ssyncd.cli.response.RecordResponses.RecordCountView;
+import io.ssyncd.cli.response.RecordResponses.ServiceCount;
+import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -18,6 +22,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -39,7 +44,8 @@ public final class RecordQueryHandlers {
 
   private void handleShowRecords(ObjectNode request, ControlResponse reply)
       throws IOException, LogUnavailableException, NotPermittedException {
-    ObjectNode result = LocalReplicaRead.begin(node);
+    ListingResponse result =
+        new ListingResponse(LocalReplicaRead.begin(node), /* secretsSkipped= */ false);
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     for (Scope scope : countRequestedRecords(request).keySet()) {
       for (SessionRecord session :
@@ -52,9 +58,10 @@ public final class RecordQueryHandlers {
 
   private void handleCount(ObjectNode request, ControlResponse reply)
       throws IOException, LogUnavailableException {
-    ObjectNode result = LocalReplicaRead.begin(node);
+    ListingResponse result =
+        new ListingResponse(LocalReplicaRead.begin(node), /* secretsSkipped= */ false);
     for (Map.Entry<Scope, Integer> each : countRequestedRecords(request).entrySet()) {
-      reply.sendItem(recordCountJson(each.getKey(), each.getValue()));
+      reply.sendItem(toRecordCount(each.getKey(), each.getValue()));
     }
     reply.sendResult(ExitCode.OK, result);
   }
@@ -68,18 +75,16 @@ public final class RecordQueryHandlers {
     return counts;
   }
 
-  private ObjectNode recordCountJson(Scope scope, int count) {
-    ObjectNode item = JSON.objectNode();
-    item.put("kind", scope.kind().word());
-    item.put("scope", scope.name());
-    item.put("count", count);
-    if (scope.kind().isProxy()) {
-      item.putArray("services")
-          .addAll(
-              sessionCountsPerServiceToJson(
-                  node.table().groups(scope), RecordJsonConverter.forNode(node)));
-    }
-    return item;
+  private RecordCountView toRecordCount(Scope scope, int count) {
+    return new RecordCountView(
+        scope.kind().word(),
+        scope.name(),
+        count,
+        scope.kind().isProxy()
+            ? Optional.of(
+                countSessionsPerService(
+                    node.table().groups(scope), RecordJsonConverter.forNode(node)))
+            : Optional.empty());
   }
 
   /**
@@ -88,15 +93,18 @@ public final class RecordQueryHandlers {
    * @param sessionCountsBySampleSession session counts, each keyed by a sample session that
    *     identifies the service. Counts for the same service are added together.
    */
-  static List<ObjectNode> sessionCountsPerServiceToJson(
+  static List<ServiceCount> countSessionsPerService(
       Map<SessionRecord, Integer> sessionCountsBySampleSession, RecordJsonConverter converter) {
-    List<ObjectNode> services = new ArrayList<>();
+    List<ServiceCount> services = new ArrayList<>();
     for (List<SessionRecord> part :
         RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), converter)) {
-      services.add(
+      ObjectNode service =
           RecordJsonConverter.copyFieldsToJson(
-                  converter.poundServiceFields(part.get(0).key()), JSON.objectNode())
-              .put("count", part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
+              converter.poundServiceFields(part.get(0).key()), JSON.objectNode());
+      services.add(
+          new ServiceCount(
+              new RecordView(service),
+              part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }
     return services;
   }

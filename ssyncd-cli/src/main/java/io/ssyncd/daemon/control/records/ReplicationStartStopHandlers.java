@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.RecordResponses.StartStopResponse;
 import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -64,6 +64,6 @@ public final class ReplicationStartStopHandlers {
     // they open or close only some time after a start or stop command.
     boolean first = node.wantedFeeds().stream().noneMatch(feed -> feed.kind() == kind);
     ClusterResponseWaiter.awaitClusterResponse(node.execute(operation));
-    reply.sendResult(ExitCode.OK, JsonNodeFactory.instance.objectNode().put("first", first));
+    reply.sendResult(ExitCode.OK, new StartStopResponse(first));
   }
 }

@@ -2,6 +2,8 @@ package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.RecordResponses.WatchItem;
+import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.SecretRedactor;
@@ -133,7 +135,7 @@ final class WatchCommandStream implements TableListener {
    */
   void sendChangesUntilDisconnected(ControlResponse reply, long lastAppliedIndex)
       throws IOException, InterruptedException {
-    reply.sendItem(JSON.objectNode().put("index", lastAppliedIndex));
+    reply.sendItem(positionItem(lastAppliedIndex));
     reply.flush();
     long last = lastAppliedIndex;
     boolean skipReported = false;
@@ -147,14 +149,14 @@ final class WatchCommandStream implements TableListener {
         return;
       }
       if (next == null) {
-        reply.sendItem(JSON.objectNode().put("index", last));
+        reply.sendItem(positionItem(last));
       } else {
         last = next.index();
         depth.addAndGet(-next.queueSlotsUsed());
         sendChangesThatMatchFilter(next, reply);
       }
       if (redactor.wereSecretKeysExcludedFromSearch() && !skipReported) {
-        reply.sendItem(redactor.withSecretsSkippedFlag(JSON.objectNode().put("index", last)));
+        reply.sendItem(new WatchItem("", RecordView.NONE, last, /* secretsSkipped= */ true));
         skipReported = true;
       }
       if (queue.isEmpty()) {
@@ -170,30 +172,35 @@ final class WatchCommandStream implements TableListener {
 
   private void sendChangesThatMatchFilter(QueuedStateChange queuedChange, ControlResponse reply)
       throws IOException {
-    List<ObjectNode> changes = toJsonItems(queuedChange);
-    for (ObjectNode change : changes) {
-      reply.sendItem(change.put("index", queuedChange.index()));
+    List<Change> changes = findChanges(queuedChange);
+    for (Change change : changes) {
+      reply.sendItem(
+          new WatchItem(
+              change.op(),
+              new RecordView(change.record()),
+              queuedChange.index(),
+              /* secretsSkipped= */ false));
     }
     if (changes.isEmpty()) {
-      reply.sendItem(JSON.objectNode().put("index", queuedChange.index()));
+      reply.sendItem(positionItem(queuedChange.index()));
     }
   }
 
-  private List<ObjectNode> toJsonItems(QueuedStateChange queuedChange) {
+  private List<Change> findChanges(QueuedStateChange queuedChange) {
     if (queuedChange.isSnapshotRestore()) {
       return filter.matchesGlobalChange("restored")
-          ? List.of(newChangeItem("restored"))
+          ? List.of(new Change("restored", JSON.objectNode()))
           : List.of();
     }
     List<Mutation> mutations = mutationsInLogEntry(queuedChange.entry());
     if (!mutations.isEmpty()) {
-      return mutations.stream().flatMap(this::toJsonIfWatched).toList();
+      return mutations.stream().flatMap(this::toChangeIfWatched).toList();
     }
     if (queuedChange.entry() instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && !clear.equals(ClearOrPurgeWatermark.NO_OP)) {
       Scope scope = clear.scope();
-      return clearEventToJson(clear.kind(), scope == null ? null : scope.name()).toList();
+      return toClearIfWatched(clear.kind(), scope == null ? null : scope.name()).toList();
     }
     return List.of();
   }
@@ -205,31 +212,34 @@ final class WatchCommandStream implements TableListener {
     return entry instanceof Entry.Purge purge ? purge.deletes() : List.of();
   }
 
-  private Stream<ObjectNode> toJsonIfWatched(Mutation change) {
+  private Stream<Change> toChangeIfWatched(Mutation change) {
     if (change instanceof Mutation.Put put) {
       SessionRecord session = put.session();
       return filter.matchesRecordChange("put", session.key())
-          ? Stream.of(newChangeItem("put").setAll(redactor.recordToJson(session)))
+          ? Stream.of(new Change("put", redactor.recordToJson(session)))
           : Stream.empty();
     }
     if (change instanceof Mutation.Delete delete) {
       return filter.matchesRecordChange("delete", delete.key())
               && !existsUnderOtherKey.test(delete.key())
-          ? Stream.of(newChangeItem("delete").setAll(redactor.keyToJson(delete.key())))
+          ? Stream.of(new Change("delete", redactor.keyToJson(delete.key())))
           : Stream.empty();
     }
-    return clearEventToJson(change.scope().kind(), change.scope().name());
+    return toClearIfWatched(change.scope().kind(), change.scope().name());
   }
 
-  private Stream<ObjectNode> clearEventToJson(Kind kind, @Nullable String farmOrTableName) {
+  private Stream<Change> toClearIfWatched(Kind kind, @Nullable String farmOrTableName) {
     if (!filter.matchesBulkChange("clear", kind, farmOrTableName)) {
       return Stream.empty();
     }
-    ObjectNode node = newChangeItem("clear").put("kind", kind.word());
-    return Stream.of(farmOrTableName == null ? node : node.put("scope", farmOrTableName));
+    ObjectNode node = JSON.objectNode().put("kind", kind.word());
+    return Stream.of(
+        new Change("clear", farmOrTableName == null ? node : node.put("scope", farmOrTableName)));
   }
 
-  private static ObjectNode newChangeItem(String operation) {
-    return JSON.objectNode().put("op", operation);
+  private static WatchItem positionItem(long index) {
+    return new WatchItem("", RecordView.NONE, index, /* secretsSkipped= */ false);
   }
+
+  private record Change(String op, ObjectNode record) {}
 }

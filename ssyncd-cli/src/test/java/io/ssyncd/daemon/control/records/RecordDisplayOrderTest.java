@@ -7,7 +7,7 @@ import static io.ssyncd.daemon.control.FakeLocalRecordView.session;
 import static io.ssyncd.daemon.control.FakeLocalRecordView.sessionByPosition;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.FakeLocalRecordView;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
@@ -49,8 +49,8 @@ class RecordDisplayOrderTest {
             session(WEB, "d", 1), 3,
             sessionByPosition(0, "c", 0), 4);
 
-    assertThat(RecordQueryHandlers.sessionCountsPerServiceToJson(all, json))
-        .map(JsonNode::toString)
+    assertThat(RecordQueryHandlers.countSessionsPerService(all, json))
+        .map(count -> ResponseJson.write(count).toString())
         .containsExactly(
             "{\"listener\":0,\"service\":0,\"port\":443,\"serviceName\":\"web\","
                 + "\"serviceHere\":true,\"count\":7}",
