@@ -1,79 +1,67 @@
 package io.ssyncd.cli.response;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.node.DigestReport;
 import java.util.List;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
 
 /**
- * The daemon's response to {@code ssyncdctl digest}, which compares the members' checksums of the
- * replicated state.
+ * The response to {@code digest}, which compares the members' checksums of the replicated state.
  */
-public final class DigestResponse extends JsonView {
+public record DigestResponse(
+    int version,
+    String result,
+    long index,
+    Optional<String> digest,
+    List<StateDigest> members,
+    List<FarmOrTableDigests> scopes) {
 
-  public DigestResponse(JsonNode json) {
-    super(json);
+  /**
+   * @param format converts each digest to the text that the client may see
+   */
+  public static DigestResponse of(DigestReport report, UnaryOperator<String> format) {
+    return new DigestResponse(
+        1,
+        report.equal() ? "equal" : report.differs() ? "differs" : "incomplete",
+        report.index(),
+        Optional.ofNullable(report.digest()).map(format),
+        report.members().stream().map(member -> StateDigest.of(member, format)).toList(),
+        report.scopes().stream().map(scope -> FarmOrTableDigests.of(scope, format)).toList());
   }
 
-  public long comparedAtLogIndex() {
-    return field("index").asLong();
-  }
+  /** One member's digest of the whole replicated state. */
+  public record StateDigest(
+      String name, String result, Optional<Long> index, Optional<String> digest) {
 
-  public String overallComparisonResult() {
-    return stringField("result");
-  }
-
-  public List<MemberDigest> memberDigests() {
-    return mapArrayElements(field("members"), MemberDigest::new);
-  }
-
-  public List<FarmOrTableDigests> digestsPerFarmOrTable() {
-    return mapArrayElements(field("scopes"), FarmOrTableDigests::new);
-  }
-
-  public static final class FarmOrTableDigests extends FarmOrTableView {
-
-    FarmOrTableDigests(JsonNode json) {
-      super(json);
-    }
-
-    public List<MemberDigest> memberDigests() {
-      return mapArrayElements(field("members"), MemberDigest::new);
+    static StateDigest of(DigestReport.Member member, UnaryOperator<String> format) {
+      return new StateDigest(
+          member.name(),
+          member.result().word(),
+          Optional.ofNullable(member.index()),
+          Optional.ofNullable(member.digest()).map(format));
     }
   }
 
-  public static final class MemberDigest extends JsonView {
-    private static final String RECORDS = "records";
-    private static final String DIGEST = "digest";
+  public record FarmOrTableDigests(String kind, String scope, List<MemberDigest> members) {
 
-    MemberDigest(JsonNode json) {
-      super(json);
+    static FarmOrTableDigests of(DigestReport.ScopeDigests digests, UnaryOperator<String> format) {
+      return new FarmOrTableDigests(
+          digests.scope().kind().word(),
+          digests.scope().name(),
+          digests.members().stream().map(member -> MemberDigest.of(member, format)).toList());
     }
+  }
 
-    public String memberName() {
-      return stringField("name");
-    }
+  /** One member's digest of one farm, table or map. */
+  public record MemberDigest(
+      String name, String result, Optional<Long> records, Optional<String> digest) {
 
-    /**
-     * Returns the result of comparing the members' digests, such as {@code equal} or {@code
-     * differs}.
-     */
-    public String digestComparisonResult() {
-      return stringField("result");
-    }
-
-    public boolean hasRecordCount() {
-      return json().hasNonNull(RECORDS);
-    }
-
-    public long recordCount() {
-      return field(RECORDS).asLong();
-    }
-
-    public boolean hasDigest() {
-      return json().hasNonNull(DIGEST);
-    }
-
-    public String digest() {
-      return stringField(DIGEST);
+    static MemberDigest of(DigestReport.ScopeDigest member, UnaryOperator<String> format) {
+      return new MemberDigest(
+          member.member(),
+          member.result().word(),
+          Optional.ofNullable(member.records()),
+          Optional.ofNullable(member.digest()).map(format));
     }
   }
 }

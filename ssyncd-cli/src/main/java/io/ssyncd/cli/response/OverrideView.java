@@ -18,25 +18,29 @@ public final class OverrideView extends RecordView {
   /** Returns one cell for each heading. A cell holds unescaped bytes, encoded as ISO-8859-1. */
   public List<String> cells() {
     boolean server = json().has("server");
-    String superseded = stringField("supersededOn", "");
+    String superseded = json().path("supersededOn").asText("");
     return List.of(
-        asBytes(scope()) + (server ? "/" + stringField("server") : ""),
+        asBytes(scope()) + (server ? "/" + json().path("server").asText() : ""),
         server
-            ? stringField("setting")
-            : isKeyHidden() ? "hidden-" + keyAlias() : stringField("key"),
+            ? json().path("setting").asText()
+            : isKeyHidden() ? "hidden-" + keyAlias() : json().path("key").asText(),
         describe("value", "deleted"),
         describe("configured", "added"),
-        asBytes(stringField("member")),
-        Instant.ofEpochMilli(field("usedMs").asLong()).truncatedTo(ChronoUnit.SECONDS).toString(),
+        asBytes(json().path("member").asText()),
+        Instant.ofEpochMilli(json().path("usedMs").asLong())
+            .truncatedTo(ChronoUnit.SECONDS)
+            .toString(),
         superseded.isEmpty() ? "" : "superseded on " + asBytes(superseded));
   }
 
   /** A hidden value is null like an absent one, so only the type of change tells them apart. */
   private String describe(String name, String changeIfAbsent) {
-    if (field(name).isTextual()) {
-      return stringField(name).isEmpty() ? "(present)" : stringField(name);
+    if (json().path(name).isTextual()) {
+      return json().path(name).asText().isEmpty() ? "(present)" : json().path(name).asText();
     }
-    return isKeyHidden() && !stringField("change").equals(changeIfAbsent) ? "(hidden)" : "(absent)";
+    return isKeyHidden() && !json().path("change").asText().equals(changeIfAbsent)
+        ? "(hidden)"
+        : "(absent)";
   }
 
   private static String asBytes(String name) {

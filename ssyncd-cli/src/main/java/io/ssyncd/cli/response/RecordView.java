@@ -2,10 +2,12 @@ package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A replicated record in a JSON response. Its fields depend on the record kind:
+ * A replicated record, or a part of one, in a response. It stays JSON, because each record kind's
+ * plug-in defines the fields:
  *
  * <ul>
  *   <li>A Pound session has a listener.
@@ -15,7 +17,7 @@ import java.util.List;
  *
  * <p>Keys and backend addresses are raw bytes. Each byte is encoded as one ISO-8859-1 character.
  */
-public class RecordView extends FarmOrTableView {
+public class RecordView implements FarmOrTable {
   private static final String KEY = "key";
   private static final String NAME = "name";
   private static final String LISTENER = "listener";
@@ -31,8 +33,28 @@ public class RecordView extends FarmOrTableView {
   /** A record without fields. */
   public static final RecordView NONE = new RecordView(MissingNode.getInstance());
 
+  private final JsonNode json;
+
   public RecordView(JsonNode json) {
-    super(json);
+    this.json = json;
+  }
+
+  JsonNode json() {
+    return json;
+  }
+
+  @Override
+  public String kind() {
+    return json.path("kind").asText();
+  }
+
+  public boolean hasFarmOrTableName() {
+    return json.hasNonNull("scope");
+  }
+
+  @Override
+  public String scope() {
+    return json.path("scope").asText();
   }
 
   /**
@@ -40,28 +62,28 @@ public class RecordView extends FarmOrTableView {
    * the response.
    */
   public boolean hasKey() {
-    return json().has(KEY);
+    return json.has(KEY);
   }
 
   public boolean hasVisibleKey() {
-    return json().hasNonNull(KEY);
+    return json.hasNonNull(KEY);
   }
 
   public boolean isKeyHidden() {
-    return field(KEY).isNull();
+    return json.path(KEY).isNull();
   }
 
   public String key() {
-    return stringField(KEY);
+    return json.path(KEY).asText();
   }
 
   public boolean hasAliasForHiddenKey() {
-    return json().hasNonNull(NAME);
+    return json.hasNonNull(NAME);
   }
 
   /** Returns the alias that is shown in place of a secret session key. */
   public String keyAlias() {
-    return stringField(NAME);
+    return json.path(NAME).asText();
   }
 
   /**
@@ -69,39 +91,39 @@ public class RecordView extends FarmOrTableView {
    * xt_recent entries, returns the client address.
    */
   public String backendOrClientAddress() {
-    return stringField("address");
+    return json.path("address").asText();
   }
 
   public boolean hasListener() {
-    return json().has(LISTENER);
+    return json.has(LISTENER);
   }
 
   public long listenerIndex() {
-    return field(LISTENER).asLong();
+    return json.path(LISTENER).asLong();
   }
 
   public boolean hasListenerPort() {
-    return json().hasNonNull(PORT);
+    return json.hasNonNull(PORT);
   }
 
   public long listenerPort() {
-    return field(PORT).asLong();
+    return json.path(PORT).asLong();
   }
 
   public boolean hasService() {
-    return json().has(SERVICE);
+    return json.has(SERVICE);
   }
 
   public long serviceIndex() {
-    return field(SERVICE).asLong();
+    return json.path(SERVICE).asLong();
   }
 
   public boolean hasServiceName() {
-    return json().hasNonNull(SERVICE_NAME);
+    return json.hasNonNull(SERVICE_NAME);
   }
 
   public String serviceName() {
-    return stringField(SERVICE_NAME);
+    return json.path(SERVICE_NAME).asText();
   }
 
   /**
@@ -109,23 +131,23 @@ public class RecordView extends FarmOrTableView {
    * response does not say.
    */
   public boolean isServiceConfiguredLocally() {
-    return field("serviceHere").asBoolean(true);
+    return json.path("serviceHere").asBoolean(true);
   }
 
   public boolean hasBackend() {
-    return json().has(BACKEND);
+    return json.has(BACKEND);
   }
 
   public long backendIndex() {
-    return field(BACKEND).asLong();
+    return json.path(BACKEND).asLong();
   }
 
   public boolean hasBackendPort() {
-    return json().hasNonNull(BACKEND_PORT);
+    return json.hasNonNull(BACKEND_PORT);
   }
 
   public long backendPort() {
-    return field(BACKEND_PORT).asLong();
+    return json.path(BACKEND_PORT).asLong();
   }
 
   /**
@@ -133,54 +155,48 @@ public class RecordView extends FarmOrTableView {
    * response does not say.
    */
   public boolean isBackendConfiguredLocally() {
-    return field("backendHere").asBoolean(true);
+    return json.path("backendHere").asBoolean(true);
   }
 
   public boolean hasNftElementValue() {
-    return json().has(DATA);
+    return json.has(DATA);
   }
 
   public String nftElementValue() {
-    return stringField(DATA);
+    return json.path(DATA).asText();
   }
 
   /** Returns when a session was last used, in milliseconds since 1970. */
   public long lastAccessMs() {
-    return field("lastAccessMs").asLong();
+    return json.path("lastAccessMs").asLong();
   }
 
   public boolean hasPacketTimestamps() {
-    return json().has(STAMPS_MS);
+    return json.has(STAMPS_MS);
   }
 
   /** Returns the packet timestamps of an xt_recent entry, in milliseconds since 1970. */
   public List<Long> packetTimestampsMs() {
-    return longListField(STAMPS_MS);
+    List<Long> stamps = new ArrayList<>();
+    json.path(STAMPS_MS).forEach(stamp -> stamps.add(stamp.asLong()));
+    return stamps;
   }
 
   public long lastSeenMs() {
-    return field("lastSeenMs").asLong();
+    return json.path("lastSeenMs").asLong();
   }
 
   public int packetTtl() {
-    return field("ttl").asInt();
+    return json.path("ttl").asInt();
   }
 
   public boolean hasFormattedValue() {
-    return json().has(TEXT);
+    return json.has(TEXT);
   }
 
   public String formattedValue() {
     // The text of a map's override omits the value, which is present only if it was revealed.
-    String value = json().has("setting") ? "" : stringField("value", "");
-    return stringField(TEXT) + (value.isEmpty() ? "" : "; value: " + value);
-  }
-
-  /**
-   * Returns whether the response has JSON null in place of the record. In {@code ssyncdctl diff},
-   * this means that one of the compared members lacks the record.
-   */
-  public boolean isRecordMissing() {
-    return json().isNull();
+    String value = json.has("setting") ? "" : json.path("value").asText("");
+    return json.path(TEXT).asText() + (value.isEmpty() ? "" : "; value: " + value);
   }
 }

@@ -1,16 +1,16 @@
 /**
- * Typed, read-only views of the JSON responses on the control socket. Code that renders a response
- * reads it through these views, so only this package knows the field names. Start with {@link
- * io.ssyncd.cli.response.StatusResponse}.
+ * The responses on the control socket, as records that the daemon writes and {@code ssyncdctl}
+ * reads. Start with {@link io.ssyncd.cli.response.StatusResponse}.
  *
- * <p>A daemon of another release may omit a field, which is never an error. Unless an accessor says
- * otherwise, a missing field reads as 0, false, an empty string, an empty collection or a view
- * whose fields are all missing. Timestamps are ISO-8601 strings. A missing timestamp, member role,
- * member state, file digest or replica generation reads as a dash.
+ * <p>{@link io.ssyncd.cli.response.ResponseJson} converts the records to JSON and back. The names
+ * and the order of their components are therefore the format that docs/reference/json.md specifies,
+ * and scripts depend on it. Timestamps are ISO-8601 strings.
  *
- * <p>The views use no data binding, because creating an {@code ObjectMapper} would slow the start
- * of {@code ssyncdctl}. JSON output prints the original document, so it keeps fields that no view
- * knows.
+ * <p>JSON output prints the document that the daemon sent, so it keeps the fields of a newer
+ * release.
+ *
+ * <p>{@code ssyncdctl} should not call the {@code equals}, {@code hashCode} or {@code toString} of
+ * these records, because the JVM links those methods slowly on their first use.
  */
 @NullMarked
 package io.ssyncd.cli.response;

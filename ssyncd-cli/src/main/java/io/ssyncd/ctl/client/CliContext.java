@@ -182,18 +182,14 @@ public final class CliContext {
    * @param renderer produces the text format
    * @return the exit code of the response
    */
-  public int printResponse(DaemonResponse response, Function<JsonNode, String> renderer) {
+  public <T extends Record> int printResponse(
+      DaemonResponse response, Class<T> type, Function<T, String> renderer) {
     if (isJsonOutput()) {
       printJson(response.result());
     } else {
-      printUtf8(renderer.apply(response.result()));
+      printUtf8(renderer.apply(response.as(type)));
     }
     return response.exitCode();
-  }
-
-  public <T extends Record> int printResponse(
-      DaemonResponse response, Class<T> type, Function<T, String> renderer) {
-    return printResponse(response, json -> renderer.apply(response.as(type)));
   }
 
   public void printBytes(byte[] bytes) {

@@ -1,7 +1,8 @@
 package io.ssyncd.ctl.client;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.ControlResponseLine;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.BufferedReader;
@@ -158,16 +159,19 @@ public final class ControlClient {
       throws IOException, ControlException {
     for (String line = lines.readLine(); line != null; line = lines.readLine()) {
       idleTimer.reset();
-      ControlResponseLine reply = new ControlResponseLine(JsonText.parse(line));
-      ObjectNode item = reply.streamedItem();
-      if (item != null) {
+      JsonNode reply = JsonText.parse(line);
+      int exitCode = reply.path("exit").asInt(ExitCode.INTERNAL);
+      if (reply.path("item") instanceof ObjectNode item) {
         items.onItem(item);
-      } else if (reply.hasError()) {
+      } else if (reply.hasNonNull("error")) {
         throw new ControlException(
-            reply.exitCodeOrDefault(ExitCode.INTERNAL), ControlException.REFUSED, reply.error());
+            exitCode, ControlException.REFUSED, reply.path("error").asText());
       } else {
-
-        return new DaemonResponse(reply.exitCodeOrDefault(ExitCode.INTERNAL), reply.finalResult());
+        return new DaemonResponse(
+            exitCode,
+            reply.path("result") instanceof ObjectNode result
+                ? result
+                : JsonNodeFactory.instance.objectNode());
       }
     }
     throw new IOException("the daemon closed the connection before its response was complete");

@@ -2,12 +2,13 @@ package io.ssyncd.ctl.snapshot;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.daemon.StagedBackup;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.control.json.SavedSnapshotJson;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -84,7 +85,7 @@ final class NewClusterRestore {
               .formatted(directory, denied ? "permission denied" : IoErrorText.describe(e)));
     }
     if (context.isJsonOutput()) {
-      ObjectNode result = SavedSnapshotJson.toJson(backup.header());
+      ObjectNode result = ResponseJson.write(SnapshotHeader.of(backup.header()));
       context.printJson(aside == null ? result : result.put("aside", aside.toString()));
     } else {
       context.err().println(describeNextSteps(aside));

@@ -1,8 +1,7 @@
 package io.ssyncd.ctl.snapshot;
 
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.SnapshotResponse;
-import io.ssyncd.ctl.args.RecordKindArgument;
+import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -84,25 +83,31 @@ record SavedSnapshotFile(SavedTable header, List<String> services) {
     };
   }
 
-  static String summarizeSnapshot(SnapshotResponse saved) {
+  static String summarizeSnapshot(SnapshotHeader saved) {
     return summarizeSnapshot(saved, kind -> true);
   }
 
-  static String summarizeSnapshot(SnapshotResponse saved, Predicate<Kind> listed) {
+  static String summarizeSnapshot(SnapshotHeader saved, Predicate<Kind> listed) {
     StringBuilder others = new StringBuilder();
     for (Kind kind : Kind.values()) {
-      if (!kind.isReadByAll() && listed.test(kind) && saved.hasRecordCountForKind(kind.word())) {
-        others.append(", ").append(saved.recordCount(kind.word())).append(' ').append(kind.word());
+      if (!kind.isReadByAll()
+          && listed.test(kind)
+          && saved.otherCounts().containsKey(kind.word())) {
+        others
+            .append(", ")
+            .append(saved.otherCounts().get(kind.word()))
+            .append(' ')
+            .append(kind.word());
       }
     }
-    return saved.recordCount(RecordKindArgument.HTTP)
+    return saved.http()
         + " HTTP sessions and "
-        + saved.recordCount(RecordKindArgument.RECENT)
+        + saved.recent()
         + " recent entries"
         + others
         + " of cluster "
-        + TerminalEscaper.escape(saved.clusterName())
+        + TerminalEscaper.escape(saved.cluster())
         + " at log index "
-        + saved.logIndex();
+        + saved.index();
   }
 }

@@ -1,6 +1,6 @@
 package io.ssyncd.ctl.snapshot;
 
-import io.ssyncd.cli.response.SnapshotResponse;
+import io.ssyncd.cli.response.SnapshotResponses.AbandonResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -31,7 +31,7 @@ final class SnapshotAbandonCommand extends BaseCommand {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("snapshot-abandon"));
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
-    } else if (!new SnapshotResponse(response.result()).wasIncompleteRestoreDiscarded()) {
+    } else if (!response.as(AbandonResponse.class).abandoned()) {
       context.err().println("There is no unfinished restore to discard.");
     }
     return response.exitCode();

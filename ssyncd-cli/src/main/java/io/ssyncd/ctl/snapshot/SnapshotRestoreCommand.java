@@ -1,13 +1,12 @@
 package io.ssyncd.ctl.snapshot;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.cli.response.SnapshotResponse;
+import io.ssyncd.cli.response.SnapshotResponses.RestoreResponse;
 import io.ssyncd.ctl.args.OverrideKindText;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.daemon.control.json.SavedSnapshotJson;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.SavedTable;
 import java.nio.file.Path;
@@ -95,7 +94,7 @@ final class SnapshotRestoreCommand extends BaseCommand {
           .run(context, force, yes);
     }
     SavedTable saved = verified.header();
-    long records = saved.records() - SavedSnapshotJson.countSkippedOverrides(saved, included);
+    long records = saved.records() - RestoreResponse.countSkippedOverrides(saved, included);
     String question =
         "Replace all records in the cluster with the "
             + records
@@ -115,22 +114,22 @@ final class SnapshotRestoreCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else {
-      SnapshotResponse restored = new SnapshotResponse(response.result());
+      RestoreResponse restored = response.as(RestoreResponse.class);
       context
           .err()
           .println(
               "restored "
                   + SavedSnapshotFile.summarizeSnapshot(
-                      restored, kind -> !kind.isOverride() || included.contains(kind))
+                      restored.header(), kind -> !kind.isOverride() || included.contains(kind))
                   + "; records kept because they are newer than the file: "
-                  + restored.retainedNewerRecordCount());
-      if (restored.skippedOverrideCount() > 0) {
+                  + restored.kept());
+      if (restored.skipped() > 0) {
         context
             .err()
             .println(
                 "overrides in the file that were skipped because --include does not name their"
                     + " kind: "
-                    + restored.skippedOverrideCount());
+                    + restored.skipped());
       }
     }
     return response.exitCode();

@@ -1,7 +1,8 @@
 package io.ssyncd.ctl.snapshot;
 
-import io.ssyncd.cli.response.SnapshotResponse;
-import io.ssyncd.cli.response.SnapshotResponse.Chunk;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.SnapshotResponses.Chunk;
+import io.ssyncd.cli.response.SnapshotResponses.SaveResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -94,7 +95,7 @@ final class SnapshotSaveCommand extends BaseCommand {
             .err()
             .println(
                 "saved "
-                    + SavedSnapshotFile.summarizeSnapshot(new SnapshotResponse(response.result()))
+                    + SavedSnapshotFile.summarizeSnapshot(response.as(SaveResponse.class).header())
                     + " to "
                     + file);
       }
@@ -118,7 +119,7 @@ final class SnapshotSaveCommand extends BaseCommand {
               item -> {
                 try {
                   if (failed[0] == null) {
-                    out.write(new Chunk(item).data());
+                    out.write(ResponseJson.read(item, Chunk.class).data().binaryValue());
                     progress.setDetail(channel.position() / 1024 + " KiB");
                   }
                 } catch (IOException e) {

@@ -1,10 +1,10 @@
 package io.ssyncd.ctl.snapshot;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.FarmOrTableRecordCount;
-import io.ssyncd.cli.response.SnapshotResponse;
+import io.ssyncd.cli.response.ResponseJson;
+import io.ssyncd.cli.response.SnapshotResponses.SnapshotContents;
+import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -13,7 +13,6 @@ import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.ctl.view.FarmAndTableStatusText;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.control.json.SavedSnapshotJson;
 import io.ssyncd.session.Scope;
 import java.nio.file.Path;
 import java.util.List;
@@ -57,22 +56,15 @@ final class SnapshotShowCommand extends BaseCommand {
             record ->
                 counts.merge(
                     new Scope(record.key().kind(), record.key().scopeName()), 1L, Long::sum));
-    ObjectNode result = SavedSnapshotJson.toJson(saved.header());
-    ArrayNode services = result.putArray("services");
-    saved.services().forEach(services::add);
-    ArrayNode scopes = result.putArray("scopes");
-    counts.forEach(
-        (scope, records) ->
-            scopes
-                .addObject()
-                .put("kind", scope.kind().word())
-                .put("scope", scope.name())
-                .put("records", records));
+    SnapshotContents result =
+        new SnapshotContents(
+            SnapshotHeader.of(saved.header()),
+            saved.services(),
+            FarmOrTableRecordCount.listOf(counts));
     return context.printResponse(
-        new DaemonResponse(ExitCode.OK, result),
-        json ->
-            SnapshotShowCommand.formatSummary(new SnapshotResponse(json))
-                + formatServices(saved.services()));
+        new DaemonResponse(ExitCode.OK, ResponseJson.write(result)),
+        SnapshotContents.class,
+        contents -> formatSummary(contents) + formatServices(contents.services()));
   }
 
   private static String formatServices(List<String> services) {
@@ -89,18 +81,19 @@ final class SnapshotShowCommand extends BaseCommand {
     return text.isEmpty() ? "" : "\n" + text;
   }
 
-  private static String formatSummary(SnapshotResponse saved) {
+  private static String formatSummary(SnapshotContents contents) {
+    SnapshotHeader saved = contents.header();
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("KIND", 14),
             TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 48),
             TextGrid.rightAlignedColumn("RECORDS", 12));
-    for (FarmOrTableRecordCount each : saved.recordCountsPerFarmOrTable()) {
+    for (FarmOrTableRecordCount each : contents.scopes()) {
       grid.addRow(each.kind(), each.scope(), each.records());
     }
     return SavedSnapshotFile.summarizeSnapshot(saved)
         + ", saved by "
-        + TerminalEscaper.escape(saved.memberName())
+        + TerminalEscaper.escape(saved.member())
         + " at "
         + TimeText.formatTimestamp(saved.savedAt())
         + "\n\n"

@@ -51,6 +51,6 @@ public final class DiffCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("diff").put("first", first).put("second", second);
     DaemonResponse response =
         context.sendLongRunningRequest(request.put("limit", limit), "comparing");
-    return context.printResponse(response, json -> DiffText.format(new DiffResponse(json)));
+    return context.printResponse(response, DiffResponse.class, DiffText::format);
   }
 }

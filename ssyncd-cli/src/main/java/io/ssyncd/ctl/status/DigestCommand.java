@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Collectors;
 import picocli.CommandLine.Command;
 
@@ -42,19 +43,26 @@ public final class DigestCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response =
         context.sendRequestAndShowProgress(CliContext.newRequest("digest"), "comparing");
-    return context.printResponse(
-        response, json -> DigestCommand.formatReport(new DigestResponse(json)));
+    return context.printResponse(response, DigestResponse.class, DigestCommand::formatReport);
   }
 
   static String formatReport(DigestResponse report) {
     StringBuilder out = new StringBuilder();
-    out.append("Comparison at log index ").append(report.comparedAtLogIndex()).append(": ");
-    out.append(TerminalEscaper.escape(report.overallComparisonResult())).append("\n\n");
+    out.append("Comparison at log index ").append(report.index()).append(": ");
+    out.append(TerminalEscaper.escape(report.result())).append("\n\n");
     appendLine(out, "KIND", FarmAndTableStatusText.HEADING, "RECORDS", "DIGEST", "RESULT");
-    appendComparisonRow(out, "all", "", report.memberDigests());
-    for (FarmOrTableDigests scope : report.digestsPerFarmOrTable()) {
+    appendComparisonRow(
+        out,
+        "all",
+        "",
+        report.members().stream()
+            .map(
+                each ->
+                    new MemberDigest(each.name(), each.result(), Optional.empty(), each.digest()))
+            .toList());
+    for (FarmOrTableDigests scope : report.scopes()) {
       appendComparisonRow(
-          out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.memberDigests());
+          out, scope.kind(), TerminalEscaper.escape(scope.scope()), scope.members());
     }
     return out.toString();
   }
@@ -69,12 +77,12 @@ public final class DigestCommand extends BaseCommand {
     MemberDigest agreeingMember = null;
     Map<String, List<String>> byResult = new LinkedHashMap<>();
     for (MemberDigest member : members) {
-      String result = member.digestComparisonResult();
+      String result = member.result();
       agreeingMember = agreeingMember == null && result.equals("equal") ? member : agreeingMember;
       byResult
           .computeIfAbsent(result, unused -> new ArrayList<>())
           .add(
-              TerminalEscaper.escape(member.memberName())
+              TerminalEscaper.escape(member.name())
                   + (hasDifferentDigest(member) ? formatMemberDigest(member) : ""));
     }
     String results =
@@ -85,20 +93,18 @@ public final class DigestCommand extends BaseCommand {
         out,
         kind,
         farmOrTableName,
-        agreeingMember != null && agreeingMember.hasRecordCount()
-            ? Long.toString(agreeingMember.recordCount())
-            : "",
-        agreeingMember != null && agreeingMember.hasDigest() ? agreeingMember.digest() : "-",
+        agreeingMember == null ? "" : agreeingMember.records().map(Object::toString).orElse(""),
+        agreeingMember == null ? "-" : agreeingMember.digest().orElse("-"),
         results);
   }
 
   private static boolean hasDifferentDigest(MemberDigest member) {
-    return member.digestComparisonResult().equals("differs");
+    return member.result().equals("differs");
   }
 
   private static String formatMemberDigest(MemberDigest member) {
-    String records = member.hasRecordCount() ? member.recordCount() + " records, " : "";
-    return " (" + records + member.digest() + ")";
+    String records = member.records().map(count -> count + " records, ").orElse("");
+    return " (" + records + member.digest().orElse("") + ")";
   }
 
   private static void appendLine(StringBuilder out, Object... columns) {

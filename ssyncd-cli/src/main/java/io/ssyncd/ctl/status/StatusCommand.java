@@ -62,7 +62,9 @@ public final class StatusCommand extends BaseCommand {
       int rows = all ? Integer.MAX_VALUE : DEFAULT_MAX_ROWS;
       Verbosity verbosity = verbose ? Verbosity.VERBOSE : Verbosity.NORMAL;
       return context.printResponse(
-          response, status -> StatusText.format(response, Instant.now(), rows, verbosity));
+          response,
+          StatusResponse.class,
+          status -> StatusText.format(status, response.exitCode(), Instant.now(), rows, verbosity));
     } catch (ControlException e) {
       return reportFailure(context, e);
     }

@@ -2,11 +2,10 @@ package io.ssyncd.ctl.status;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.ssyncd.cli.TerminalEscaper;
-import io.ssyncd.cli.response.SupportArchiveResult;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -34,6 +33,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -104,11 +104,15 @@ public final class SupportCommand extends BaseCommand {
               + " ${DEFAULT-VALUE}).")
   private Path logFile = Path.of("");
 
+  /**
+   * @param missing why each missing entry of the archive could not be collected
+   */
+  public record Result(int version, String file, Map<String, String> missing) {}
+
   @Override
   protected int run(CliContext context) throws ControlException {
     Path target = file == null ? Path.of("ssyncd-support-" + fileNameTimestamp() + ".zip") : file;
-    ObjectNode result =
-        JsonNodeFactory.instance.objectNode().put("version", 1).put("file", target.toString());
+    Result result;
     boolean archiveCreated = false;
     try (SupportArchive archive = new SupportArchive(target);
         TerminalProgressLine progress = context.startProgress("collecting")) {
@@ -129,7 +133,7 @@ public final class SupportCommand extends BaseCommand {
           () -> new Version().getVersion()[0] + "\n" + HostDiagnostics.readSoftwareVersions());
       archive.add("kernel.txt", HostDiagnostics::readKernelSettings);
       archive.add("units.txt", SupportCommand::collectSystemdUnits);
-      archive.collectionErrorsByArchiveEntry().forEach(result.putObject("missing")::put);
+      result = new Result(1, target.toString(), archive.collectionErrorsByArchiveEntry());
     } catch (FileAlreadyExistsException e) {
       throw new ControlException(
           ExitCode.CANNOT_CREATE, "cannot-create", target + " already exists.");
@@ -141,8 +145,9 @@ public final class SupportCommand extends BaseCommand {
           "Cannot create " + target + ": " + IoErrorText.describe(e) + "." + cleanupNote);
     }
     return context.printResponse(
-        new DaemonResponse(ExitCode.OK, result),
-        json -> SupportCommand.formatResult(new SupportArchiveResult(json)));
+        new DaemonResponse(ExitCode.OK, ResponseJson.write(result)),
+        Result.class,
+        SupportCommand::formatResult);
   }
 
   /**
@@ -162,10 +167,10 @@ public final class SupportCommand extends BaseCommand {
     return Instant.now().truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:Z]", "");
   }
 
-  private static String formatResult(SupportArchiveResult result) {
-    StringBuilder out = new StringBuilder(result.archivePath() + "\n");
+  private static String formatResult(Result result) {
+    StringBuilder out = new StringBuilder(result.file() + "\n");
     result
-        .collectionErrorsByArchiveEntry()
+        .missing()
         .forEach(
             (part, reason) ->
                 out.append("Could not collect " + part + ": ")

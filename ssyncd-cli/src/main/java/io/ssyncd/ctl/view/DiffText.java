@@ -7,6 +7,7 @@ import io.ssyncd.cli.response.DiffResponse.FarmOrTableDiff;
 import io.ssyncd.cli.response.DiffResponse.RecordPair;
 import io.ssyncd.cli.response.RecordView;
 import java.time.Instant;
+import java.util.List;
 
 /** Formats the result of {@code ssyncdctl diff} as text. */
 public final class DiffText {
@@ -14,15 +15,15 @@ public final class DiffText {
 
   public static String format(DiffResponse diff) {
     StringBuilder out = new StringBuilder();
-    String first = TerminalEscaper.escape(diff.firstMember());
-    String second = TerminalEscaper.escape(diff.secondMember());
+    String first = TerminalEscaper.escape(element(diff.members(), 0, ""));
+    String second = TerminalEscaper.escape(element(diff.members(), 1, ""));
     appendLine(
         out,
         "Comparison at log index %d of %s and %s: %s",
-        diff.comparedAtLogIndex(),
+        diff.index(),
         first,
         second,
-        diff.overallComparisonResult());
+        diff.result());
     appendLine(out, "");
     appendLine(
         out,
@@ -32,28 +33,29 @@ public final class DiffText {
         first,
         second,
         "RESULT");
-    for (FarmOrTableDiff scope : diff.diffsPerFarmOrTable()) {
+    for (FarmOrTableDiff scope : diff.scopes()) {
       appendLine(
           out,
           "%-14s %-26s %12d %12d  %s",
           scope.kind(),
           TerminalEscaper.escape(scope.scope()),
-          scope.recordCountOnFirstMember(),
-          scope.recordCountOnSecondMember(),
-          scope.comparisonResult());
+          element(scope.records(), 0, 0L),
+          element(scope.records(), 1, 0L),
+          scope.result());
     }
-    for (String rest : diff.metadataDifferences()) {
+    for (String rest : diff.rest()) {
       appendLine(out, "%s", TerminalEscaper.escape(rest));
     }
-    for (RecordPair record : diff.differingRecords()) {
-      RecordView one = record.recordOnFirstMember();
-      RecordView two = record.recordOnSecondMember();
+    for (RecordPair record : diff.records()) {
       appendLine(out, "");
-      appendLine(out, "%s", formatRecordKey(one.isRecordMissing() ? two : one));
-      appendLine(out, "  %s: %s", first, formatRecordValue(one));
-      appendLine(out, "  %s: %s", second, formatRecordValue(two));
+      appendLine(
+          out, "%s", formatRecordKey(record.first().or(record::second).orElse(RecordView.NONE)));
+      appendLine(
+          out, "  %s: %s", first, record.first().map(DiffText::formatRecordValue).orElse("-"));
+      appendLine(
+          out, "  %s: %s", second, record.second().map(DiffText::formatRecordValue).orElse("-"));
     }
-    if (diff.hasMoreDifferingRecords()) {
+    if (diff.more()) {
       appendLine(out, "");
       appendLine(out, "More records differ. Raise --limit to list them.");
     }
@@ -77,9 +79,6 @@ public final class DiffText {
   }
 
   private static String formatRecordValue(RecordView record) {
-    if (record.isRecordMissing()) {
-      return "-";
-    }
     if (record.hasFormattedValue()) {
       return TerminalEscaper.escape(record.formattedValue());
     }
@@ -95,6 +94,10 @@ public final class DiffText {
         + TerminalEscaper.escape(SessionLocationText.backendLabelWithAvailability(record))
         + ", last access "
         + Instant.ofEpochMilli(record.lastAccessMs());
+  }
+
+  private static <T> T element(List<T> list, int index, T ifMissing) {
+    return index < list.size() ? list.get(index) : ifMissing;
   }
 
   private static void appendLine(StringBuilder out, String format, Object... values) {

@@ -9,7 +9,6 @@ import io.ssyncd.cli.response.StatusResponse.IngestStatusView;
 import io.ssyncd.cli.response.StatusResponse.KeepalivedStatus;
 import io.ssyncd.cli.response.StatusResponse.Leadership;
 import io.ssyncd.cli.response.StatusResponse.StandbySyncStatus;
-import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
@@ -56,12 +55,11 @@ public final class StatusText {
    * @param maxRows the maximum number of rows in a table
    */
   public static String format(
-      DaemonResponse response, Instant now, int maxRows, Verbosity verbosity) {
+      StatusResponse status, int exitCode, Instant now, int maxRows, Verbosity verbosity) {
     boolean verbose = verbosity == Verbosity.VERBOSE;
-    StatusResponse status = response.as(StatusResponse.class);
     StatusText text = new StatusText(status, now, maxRows);
     text.out
-        .append(WordWrapper.wrap("", "  ", StatusHeadline.format(status, response.exitCode())))
+        .append(WordWrapper.wrap("", "  ", StatusHeadline.format(status, exitCode)))
         .append('\n');
     text.appendSummary();
     if (verbose) {

@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.cli.response.DiffResponse;
 import io.ssyncd.cli.response.DigestResponse;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.view.DiffText;
 import org.junit.jupiter.api.Test;
 
@@ -19,7 +20,7 @@ class ComparisonTextTest {
   void digestCommandPrintsOneLinePerFarmOrTable() throws Exception {
     String text =
         DigestCommand.formatReport(
-            new DigestResponse(
+            ResponseJson.read(
                 json(
                     """
                     {'version':1,'result':'differs','index':912,'digest':'aa','members':[
@@ -31,7 +32,8 @@ class ComparisonTextTest {
                     {'name':'lb1','result':'equal','records':10,'digest':'cc'},
                     {'name':'lb2','result':'equal','records':10,'digest':'cc'},
                     {'name':'lb3','result':'differs','records':9,'digest':'dd'}]}]}
-                    """)));
+                    """),
+                DigestResponse.class));
     assertThat(text.lines())
         .contains("Comparison at log index 912: differs")
         .anyMatch(
@@ -50,7 +52,7 @@ class ComparisonTextTest {
   void diffHidesSecretsAndEscapesControlCharacters() throws Exception {
     String text =
         DiffText.format(
-            new DiffResponse(
+            ResponseJson.read(
                 json(
                     """
                     {'version':1,'result':'differs','members':['lb1','lb3'],'index':912,
@@ -65,7 +67,8 @@ class ComparisonTextTest {
                     {'first':{'kind':'http','scope':'f1','listener':0,'service':4,'key':null,
                     'backend':1,'address':'10.0.0.1','lastAccessMs':0},'second':null}],
                     'more':true,'rest':['lb1: epoch 3','lb3: epoch 2']}
-                    """)));
+                    """),
+                DiffResponse.class));
     assertThat(text)
         .contains("index 912 of lb1 and lb3: differs")
         .contains("http f1: port 80, service we\\x1bb, key a\\x1b[31m")

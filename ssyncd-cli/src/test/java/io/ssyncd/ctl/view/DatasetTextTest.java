@@ -2,11 +2,10 @@ package io.ssyncd.ctl.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.DataDropResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
 import io.ssyncd.cli.response.ResponseJson;
-import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
 import java.time.Instant;
@@ -54,7 +53,8 @@ class DatasetTextTest {
   void statusShowsTheAgeOfEachReplica() throws IOException {
     assertThat(
             StatusText.format(
-                new DaemonResponse(0, (ObjectNode) JsonText.parse("{\"data\": " + SETS + "}")),
+                ResponseJson.read(JsonText.parse("{\"data\": " + SETS + "}"), StatusResponse.class),
+                0,
                 Instant.EPOCH,
                 10,
                 Verbosity.NORMAL))

@@ -12,7 +12,6 @@ import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.TopResponse;
-import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.records.FindCommand;
 import io.ssyncd.ctl.records.HistoryCommand;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
@@ -147,7 +146,8 @@ class LayoutsTest {
   }
 
   private static String text(ObjectNode status, int exit) {
-    return StatusText.format(new DaemonResponse(exit, status), NOW, 10, Verbosity.NORMAL);
+    return StatusText.format(
+        ResponseJson.read(status, StatusResponse.class), exit, NOW, 10, Verbosity.NORMAL);
   }
 
   private static ObjectNode member(ObjectNode status, int index) {
@@ -354,7 +354,11 @@ class LayoutsTest {
     assertThat(text.lines()).as("a terminal of 24 lines").hasSizeLessThanOrEqualTo(23);
     assertThat(
             StatusText.format(
-                new DaemonResponse(ExitCode.OK, healthyStatus(3, 1)), NOW, 10, Verbosity.VERBOSE))
+                ResponseJson.read(healthyStatus(3, 1), StatusResponse.class),
+                ExitCode.OK,
+                NOW,
+                10,
+                Verbosity.VERBOSE))
         .contains("INGESTING", "VERIFIED", "term 3, epoch 88", "index 912", "4 min ago");
     assertFits80Columns(text);
   }
@@ -387,7 +391,8 @@ class LayoutsTest {
     assertFits80Columns(text(status, ExitCode.OK));
     assertFits80Columns(
         StatusText.format(
-            new DaemonResponse(ExitCode.DEGRADED, status),
+            ResponseJson.read(status, StatusResponse.class),
+            ExitCode.DEGRADED,
             NOW,
             Integer.MAX_VALUE,
             Verbosity.VERBOSE));

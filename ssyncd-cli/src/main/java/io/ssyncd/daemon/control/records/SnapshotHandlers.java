@@ -1,8 +1,13 @@
 package io.ssyncd.daemon.control.records;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import com.fasterxml.jackson.databind.node.BinaryNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.SnapshotResponses.AbandonResponse;
+import io.ssyncd.cli.response.SnapshotResponses.Chunk;
+import io.ssyncd.cli.response.SnapshotResponses.RestoreResponse;
+import io.ssyncd.cli.response.SnapshotResponses.SaveResponse;
+import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -10,7 +15,6 @@ import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.SecretRedactor;
-import io.ssyncd.daemon.control.json.SavedSnapshotJson;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.node.RestoreRefusedException;
@@ -36,7 +40,6 @@ import java.util.Set;
  */
 public final class SnapshotHandlers {
   private static final int CHUNK_BYTES = 24 * 1024;
-  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private final SyncNode node;
 
@@ -82,14 +85,13 @@ public final class SnapshotHandlers {
               + " may save it");
     }
     to.flush();
-    ObjectNode result = SavedSnapshotJson.toJson(saved.get()).put("stale", stale);
-    if (stale) {
-      result.put(
-          "notice",
-          "This member is not part of a quorum, so the file may lack the latest changes, and may"
-              + " include changes that were never committed.");
-    }
-    reply.sendResult(ExitCode.OK, result);
+    String notice =
+        "This member is not part of a quorum, so the file may lack the latest changes, and may"
+            + " include changes that were never committed.";
+    reply.sendResult(
+        ExitCode.OK,
+        new SaveResponse(
+            SnapshotHeader.of(saved.get()), stale, stale ? Optional.of(notice) : Optional.empty()));
   }
 
   private boolean isCurrentMember() {
@@ -108,10 +110,11 @@ public final class SnapshotHandlers {
       RestoreReport report = node.restore(body, request.path("otherCluster").asBoolean(), included);
       reply.sendResult(
           ExitCode.OK,
-          SavedSnapshotJson.toJson(report.saved())
-              .put("entry", report.index())
-              .put("kept", report.kept())
-              .put("skipped", SavedSnapshotJson.countSkippedOverrides(report.saved(), included)));
+          new RestoreResponse(
+              SnapshotHeader.of(report.saved()),
+              report.index(),
+              report.kept(),
+              RestoreResponse.countSkippedOverrides(report.saved(), included)));
     } catch (IllegalArgumentException e) {
       drainBodyAndSendError(body, reply, ExitCode.USAGE, e);
     } catch (UnusableSnapshotException e) {
@@ -137,7 +140,7 @@ public final class SnapshotHandlers {
 
   private void handleAbandonSnapshotRestore(ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException {
-    reply.sendResult(ExitCode.OK, JSON.objectNode().put("abandoned", node.abandonRestore()));
+    reply.sendResult(ExitCode.OK, new AbandonResponse(node.abandonRestore()));
   }
 
   /** An output stream that sends each write to the client as one Base64 reply item. */
@@ -156,7 +159,7 @@ public final class SnapshotHandlers {
     @Override
     public void write(byte[] bytes, int offset, int length) throws IOException {
       reply.sendItem(
-          JSON.objectNode().put("data", Arrays.copyOfRange(bytes, offset, offset + length)));
+          new Chunk(BinaryNode.valueOf(Arrays.copyOfRange(bytes, offset, offset + length))));
     }
   }
 }

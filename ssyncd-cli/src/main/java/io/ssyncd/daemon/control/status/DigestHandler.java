@@ -1,11 +1,12 @@
 package io.ssyncd.daemon.control.status;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DigestResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.SecretRedactor;
-import io.ssyncd.daemon.control.json.DigestJson;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.SyncNode;
@@ -29,9 +30,11 @@ public final class DigestHandler implements ControlHandler {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     try {
       DigestReport report = node.compareDigests().get();
+      // TRY_AGAIN means that no digests differ, but that a member could not be compared.
+      int exitCode =
+          report.differs() ? ExitCode.REFUSED : report.equal() ? ExitCode.OK : ExitCode.TRY_AGAIN;
       reply.sendResult(
-          DigestJson.exitCode(report),
-          DigestJson.toJson(report, redactor.createDigestRedactor(node.table())));
+          exitCode, DigestResponse.of(report, redactor.createDigestRedactor(node.table())));
     } catch (ExecutionException e) {
       if (e.getCause() instanceof LogUnavailableException unavailable) {
         throw unavailable;

@@ -1,8 +1,10 @@
 package io.ssyncd.daemon.control.status;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.DiffResponse;
+import io.ssyncd.cli.response.DiffResponse.FarmOrTableDiff;
+import io.ssyncd.cli.response.DiffResponse.RecordPair;
+import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -13,6 +15,8 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.diff.TableDiff;
 import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +25,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RecordDiffHandler implements ControlHandler {
   private static final int DEFAULT_LIMIT = 100;
-  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private final SyncNode node;
 
@@ -38,40 +41,35 @@ public final class RecordDiffHandler implements ControlHandler {
             request.path("first").asText(),
             request.path("second").asText(),
             request.path("limit").asInt(DEFAULT_LIMIT));
-    reply.sendResult(diff.equal() ? ExitCode.OK : ExitCode.REFUSED, toJson(diff, redactor));
+    reply.sendResult(diff.equal() ? ExitCode.OK : ExitCode.REFUSED, toResponse(diff, redactor));
   }
 
-  private static ObjectNode toJson(TableDiff diff, SecretRedactor redactor) {
-    ObjectNode document = JSON.objectNode();
-    document.put("version", 1);
-    document.put("result", diff.equal() ? "equal" : "differs");
-    document.putArray("members").add(diff.first()).add(diff.second());
-    document.put("index", diff.index());
-    ArrayNode scopes = document.putArray("scopes");
-    for (TableDiff.ScopeDiff scope : diff.scopes()) {
-      scopes
-          .addObject()
-          .put("kind", scope.scope().kind().word())
-          .put("scope", scope.scope().name())
-          .put("result", scope.equal() ? "equal" : "differs")
-          .putArray("records")
-          .add(scope.first())
-          .add(scope.second());
-    }
-    ArrayNode records = document.putArray("records");
-    for (TableDiff.RecordDiff record : diff.records()) {
-      ObjectNode item = records.addObject();
-      item.set("first", recordToJson(record.first(), redactor));
-      item.set("second", recordToJson(record.second(), redactor));
-    }
-    document.put("more", diff.more());
-    ArrayNode rest = document.putArray("rest");
-    diff.rest().forEach(rest::add);
-    return document;
+  private static DiffResponse toResponse(TableDiff diff, SecretRedactor redactor) {
+    return new DiffResponse(
+        1,
+        diff.equal() ? "equal" : "differs",
+        List.of(diff.first(), diff.second()),
+        diff.index(),
+        diff.scopes().stream().map(RecordDiffHandler::toView).toList(),
+        diff.records().stream()
+            .map(
+                pair ->
+                    new RecordPair(toView(pair.first(), redactor), toView(pair.second(), redactor)))
+            .toList(),
+        diff.more(),
+        diff.rest());
   }
 
-  private static @Nullable ObjectNode recordToJson(
+  private static FarmOrTableDiff toView(TableDiff.ScopeDiff diff) {
+    return new FarmOrTableDiff(
+        diff.scope().kind().word(),
+        diff.scope().name(),
+        diff.equal() ? "equal" : "differs",
+        List.of(diff.first(), diff.second()));
+  }
+
+  private static Optional<RecordView> toView(
       @Nullable SessionRecord record, SecretRedactor redactor) {
-    return record == null ? null : redactor.recordToJson(record);
+    return Optional.ofNullable(record).map(redactor::recordToJson).map(RecordView::new);
   }
 }
