@@ -14,7 +14,6 @@ final class LocalReplicaRead {
    * @throws LogUnavailableException if this member was removed
    */
   static Optional<String> begin(SyncNode node) throws LogUnavailableException {
-
     return switch (node.replicaState()) {
       case FOLLOWING -> Optional.empty();
       case CUT_OFF, RECOVERED ->

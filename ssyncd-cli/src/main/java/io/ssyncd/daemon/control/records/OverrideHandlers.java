@@ -80,7 +80,6 @@ public final class OverrideHandlers {
       }
     }
     Map<Scope, Integer> counts = node.resetOverrides(selectRecords(request, redactor), dryRun);
-
     reply.sendResult(
         FindAndHistoryHandlers.exitCodeForSearchResult(counts.keySet(), redactor),
         new OverridesResetResponse(
