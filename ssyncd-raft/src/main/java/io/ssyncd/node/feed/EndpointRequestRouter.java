@@ -3,6 +3,7 @@ package io.ssyncd.node.feed;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Kind;
@@ -19,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  * {@code 126 | kind's code u8 | payload}. Thread-safe.
  */
 public final class EndpointRequestRouter {
-  private static final byte TAG = 126;
   private static final int HEADER_BYTES = 2;
 
   private final String self;
@@ -42,15 +42,8 @@ public final class EndpointRequestRouter {
         });
   }
 
-  /** Returns a handler for other members' requests, which passes on those of other types. */
-  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
-    return (from, request) ->
-        request.length >= HEADER_BYTES && request[0] == TAG
-            ? respond(from, request)
-            : next.answer(from, request);
-  }
-
-  private CompletableFuture<byte[]> respond(String member, byte[] request) {
+  /** Handles {@link MemberRequest#CALL_ENDPOINT}. */
+  public CompletableFuture<byte[]> answer(String member, byte[] request) {
     byte[] payload = Arrays.copyOfRange(request, HEADER_BYTES, request.length);
     for (LocalFeed local : feeds.allFeeds()) {
       ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
@@ -94,7 +87,13 @@ public final class EndpointRequestRouter {
     @Override
     public CompletableFuture<byte[]> request(String member, byte[] request) {
       ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + request.length);
-      return raft.ask(member, bytes.put(TAG).put((byte) kind.code()).put(request).array());
+      return raft.ask(
+          member,
+          bytes
+              .put(MemberRequest.CALL_ENDPOINT.tag())
+              .put((byte) kind.code())
+              .put(request)
+              .array());
     }
   }
 }

@@ -5,6 +5,7 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.LeadershipTransferDecision;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
@@ -30,7 +31,6 @@ import org.slf4j.LoggerFactory;
  * If the leader runs a release before 1.2.0, the requesting member runs it instead.
  */
 public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseable {
-  private static final byte TAG = 121;
   private static final Duration POLL = Duration.ofMillis(100);
   private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
   private static final Duration MAX_SILENCE = Duration.ofSeconds(10);
@@ -175,7 +175,9 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
     if (member.equals(self)) {
       return completedFuture(handle(request, id, successor, timeout));
     }
-    byte[] message = HandoverMessage.encode(TAG, request, id, successor, timeout.toMillis());
+    byte[] message =
+        HandoverMessage.encode(
+            MemberRequest.RUN_HANDOVER.tag(), request, id, successor, timeout.toMillis());
     return runtime
         .orTimeout(
             raft.ask(member, message).thenApply(HandoverCoordinator::decode), REQUEST_TIMEOUT)
@@ -186,22 +188,18 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
             });
   }
 
-  /** Returns a handler for other members' requests, which passes on those of other types. */
-  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
-    return trials.createRequestHandler(
-        (from, request) ->
-            request.length > 0 && request[0] == TAG
-                ? completedFuture(request)
-                    .thenApply(HandoverMessage::new)
-                    .thenApply(
-                        in ->
-                            handle(
-                                Request.valueOf(in.text()),
-                                in.text(),
-                                in.textOrNull(),
-                                Duration.ofMillis(in.number())))
-                    .thenApply(HandoverCoordinator::encode)
-                : next.answer(from, request));
+  /** Handles {@link MemberRequest#RUN_HANDOVER}. */
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
+    return completedFuture(request)
+        .thenApply(HandoverMessage::new)
+        .thenApply(
+            in ->
+                handle(
+                    Request.valueOf(in.text()),
+                    in.text(),
+                    in.textOrNull(),
+                    Duration.ofMillis(in.number())))
+        .thenApply(HandoverCoordinator::encode);
   }
 
   private synchronized HandoverReport handle(
@@ -269,7 +267,7 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
               each.interruption(),
               each.sessionsComplete()));
     }
-    return HandoverMessage.encode(TAG, fields.toArray());
+    return HandoverMessage.encode(MemberRequest.RUN_HANDOVER.tag(), fields.toArray());
   }
 
   private static HandoverReport decode(byte[] message) {

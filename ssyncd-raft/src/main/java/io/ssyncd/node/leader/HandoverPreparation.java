@@ -1,6 +1,7 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -21,9 +22,6 @@ import org.slf4j.LoggerFactory;
 public final class HandoverPreparation {
   /** Stays below the 10 s timeout of {@code ssyncdctl switch}. */
   private static final Duration TIMEOUT = Duration.ofSeconds(6);
-
-  /** The one byte of the request with which a standby asks the leader to prepare. */
-  private static final byte TAG = 125;
 
   private static final Logger log = LoggerFactory.getLogger(HandoverPreparation.class);
 
@@ -49,12 +47,9 @@ public final class HandoverPreparation {
     this.whenQueuedChangesCommitted = whenQueuedChangesCommitted;
   }
 
-  /** Returns a handler for other members' requests, which passes on those of other types. */
-  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
-    return (from, request) ->
-        request.length == 1 && request[0] == TAG
-            ? prepareThisMember().thenApply(done -> new byte[0])
-            : next.answer(from, request);
+  /** Handles {@link MemberRequest#PREPARE_HANDOVER}. */
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
+    return prepareThisMember().thenApply(done -> new byte[0]);
   }
 
   /** Prepares the current leader, which may be another member. The future never fails. */
@@ -63,7 +58,7 @@ public final class HandoverPreparation {
     if (leader == null || leader.equals(self) || endpoints().isEmpty()) {
       return prepareThisMember();
     }
-    return withTimeout(raft.ask(leader, new byte[] {TAG}));
+    return withTimeout(raft.ask(leader, new byte[] {MemberRequest.PREPARE_HANDOVER.tag()}));
   }
 
   /** Prepares this member. A follower only commits its overrides. The future never fails. */

@@ -6,6 +6,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.base.ServingRecord;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
@@ -33,7 +34,6 @@ public record HandoverTrials(
     ServingRecord servingRecord,
     Runnable onReadinessChanged) {
 
-  private static final byte TAG = 122;
   private static final Logger log = LoggerFactory.getLogger(HandoverTrials.class);
 
   /** Members exchange the names of these constants. See {@link ServingRecord} for their effect. */
@@ -53,18 +53,15 @@ public record HandoverTrials(
    */
   record Observation(boolean verifiable, boolean holdsVip, boolean promoted, String missing) {}
 
-  /** Returns a handler for other members' requests, which passes on those of other types. */
-  ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
-    return (from, request) ->
-        request.length > 0 && request[0] == TAG
-            ? completedFuture(request)
-                .thenApply(HandoverMessage::new)
-                .thenCompose(in -> apply(from, Step.valueOf(in.text()), in.text()))
-                .thenApply(
-                    its ->
-                        HandoverMessage.encode(
-                            TAG, its.verifiable(), its.holdsVip(), its.promoted(), its.missing()))
-            : next.answer(from, request);
+  /** Handles {@link MemberRequest#TRY_SUCCESSOR}. */
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
+    return completedFuture(request)
+        .thenApply(HandoverMessage::new)
+        .thenCompose(in -> apply(from, Step.valueOf(in.text()), in.text()))
+        .thenApply(
+            its ->
+                HandoverMessage.encode(
+                    request[0], its.verifiable(), its.holdsVip(), its.promoted(), its.missing()));
   }
 
   /** Returns whether the member takes part in trials, as releases before 1.2.0 do not. */
@@ -82,7 +79,8 @@ public record HandoverTrials(
       return apply(member, step, cause);
     }
     if (isSupportedBy(member)) {
-      return raft.ask(member, HandoverMessage.encode(TAG, step, cause))
+      return raft.ask(
+              member, HandoverMessage.encode(MemberRequest.TRY_SUCCESSOR.tag(), step, cause))
           .thenApply(HandoverMessage::new)
           .thenApply(in -> new Observation(in.flag(), in.flag(), in.flag(), in.text()));
     }

@@ -23,6 +23,7 @@ import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.DataDirectory;
 import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.MaintenanceModeFlag;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
@@ -131,6 +132,7 @@ public final class NodeComponents {
   public final LeadershipController leadership;
   public final PlannedHandovers plannedHandovers;
   public final HandoverCoordinator verifiedHandovers;
+  private final HandoverTrials trials;
   final VipFlapDetector vipFlaps;
   final NodeThreadWatchdog stallWatch;
   final LocalReplicaRestorer restorer;
@@ -360,21 +362,19 @@ public final class NodeComponents {
             facts,
             leadership,
             handoverPreparation);
+    this.trials =
+        new HandoverTrials(
+            runtime,
+            config,
+            raft,
+            members,
+            vipMonitor,
+            facts,
+            servingRecord,
+            () -> loop.execute(this::onHandoverTrialChanged));
     this.verifiedHandovers =
         new HandoverCoordinator(
-            runtime,
-            plannedHandovers,
-            new HandoverTrials(
-                runtime,
-                config,
-                raft,
-                members,
-                vipMonitor,
-                facts,
-                servingRecord,
-                () -> loop.execute(this::onHandoverTrialChanged)),
-            probes,
-            feeds::hasRecentClientTraffic);
+            runtime, plannedHandovers, trials, probes, feeds::hasRecentClientTraffic);
     this.statusPublisher =
         new MemberStatusPublisher(
             runtime,
@@ -480,6 +480,20 @@ public final class NodeComponents {
             () -> Stream.concat(Stream.of(stops, merge), observers.statusParts().stream()));
     this.stallWatch = new NodeThreadWatchdog(this);
     this.dispatcher = new NodeEventDispatcher(runtime, this);
+  }
+
+  ReplicatedLog.Questions handlerOf(byte[] request) {
+    return switch (MemberRequest.of(request)) {
+      case COMPARE_REPLICAS -> diffs;
+      case RUN_HANDOVER -> verifiedHandovers::answer;
+      case TRY_SUCCESSOR -> trials::answer;
+      case RUN_PROBE -> probes::answer;
+      case PROPOSE_RECORDS -> proposals::answer;
+      case PREPARE_HANDOVER -> handoverPreparation::answer;
+      case CALL_ENDPOINT -> endpointRequests::answer;
+      case FORWARD_RECORDS -> merge::answer;
+      case CALL_SERVICE -> services.findHandler(request[0]).orElse(diffs);
+    };
   }
 
   /**

@@ -3,7 +3,6 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
 import io.ssyncd.node.NodeState;
@@ -87,14 +86,7 @@ public final class NodeEventDispatcher {
     components.table.onApplied(components.merge);
     components.table.onApplied(components.leaderTerms.proposalQueue());
     components.table.onApplied(components.diffs.listener());
-    ReplicatedLog.Questions handler = components.diffs;
-    handler = components.verifiedHandovers.createRequestHandler(handler);
-    handler = components.probes.createRequestHandler(handler);
-    handler = components.handoverPreparation.createRequestHandler(handler);
-    handler = components.endpointRequests.createRequestHandler(handler);
-    handler = components.merge.createMergeRequestHandler(handler);
-    handler = components.proposals.createRequestHandler(handler);
-    components.raft.answer(components.services.createPeerRequestRouter(handler));
+    components.raft.answer((from, request) -> components.handlerOf(request).answer(from, request));
     components.services.start(
         components.raft,
         components.proposer,

@@ -5,6 +5,7 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.LastKnownReplica;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -37,7 +38,6 @@ import org.slf4j.LoggerFactory;
  * index (8 bytes) that includes the outcome, or empty if the sender must retry. Thread-safe.
  */
 public final class ProposalRouter implements ProposalChannel {
-  private static final byte TAG = 124;
   private static final byte[] RETRY = {};
   private static final Logger log = LoggerFactory.getLogger(ProposalRouter.class);
 
@@ -165,22 +165,17 @@ public final class ProposalRouter implements ProposalChannel {
       }
     }
     byte[] request = RecordForwardingCodec.encodeRequest(batch);
-    request[0] = TAG;
+    request[0] = MemberRequest.PROPOSE_RECORDS.tag();
     return request;
   }
 
-  /** Returns a handler for other members' requests, which passes on those of other types. */
-  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
-    return (from, request) -> {
-      if (request.length == 0 || request[0] != TAG) {
-        return next.answer(from, request);
-      }
-      try {
-        return submit(RecordForwardingCodec.decodeRequest(request));
-      } catch (MalformedEntryException e) {
-        return CompletableFuture.failedFuture(e);
-      }
-    };
+  /** Handles {@link MemberRequest#PROPOSE_RECORDS}. */
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
+    try {
+      return submit(RecordForwardingCodec.decodeRequest(request));
+    } catch (MalformedEntryException e) {
+      return CompletableFuture.failedFuture(e);
+    }
   }
 
   private CompletableFuture<byte[]> submit(List<SessionRecord> proposals) {

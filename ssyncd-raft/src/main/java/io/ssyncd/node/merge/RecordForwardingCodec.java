@@ -4,6 +4,7 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import java.nio.ByteBuffer;
@@ -23,22 +24,15 @@ import java.util.List;
  * version.
  */
 final class RecordForwardingCodec {
-  /**
-   * The first byte of a request that forwards records to the leader. Requests between members are
-   * routed by their first byte, so no other request type may start with this value. The other types
-   * are state comparisons and requests of services such as file sets.
-   */
-  private static final byte TAG = 127;
 
   private RecordForwardingCodec() {}
 
-  static boolean isRequest(byte[] payload) {
-    return payload.length > 0 && payload[0] == TAG;
-  }
-
   static byte[] encodeRequest(BatchBuilder recordBatch) {
     byte[] batch = recordBatch.encode("-", 1, 1);
-    return ByteBuffer.allocate(1 + batch.length).put(TAG).put(batch).array();
+    return ByteBuffer.allocate(1 + batch.length)
+        .put(MemberRequest.FORWARD_RECORDS.tag())
+        .put(batch)
+        .array();
   }
 
   static List<SessionRecord> decodeRequest(byte[] request) throws MalformedEntryException {

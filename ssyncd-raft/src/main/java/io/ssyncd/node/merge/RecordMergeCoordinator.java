@@ -200,7 +200,7 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
   }
 
   private CompletableFuture<byte[]> sendRequest(String member, byte[] request) {
-    return member.equals(self) ? handleMergeRequest(request) : raft.ask(member, request);
+    return member.equals(self) ? answer(self, request) : raft.ask(member, request);
   }
 
   /**
@@ -261,19 +261,8 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
     return forwarders.values().stream().anyMatch(each -> each.unacknowledgedCount() > 0);
   }
 
-  /**
-   * Returns a handler for other members' requests. It serves the requests that forward records to
-   * the leader, and passes all others to {@code handlerOfOtherRequests}.
-   */
-  public ReplicatedLog.Questions createMergeRequestHandler(
-      ReplicatedLog.Questions handlerOfOtherRequests) {
-    return (from, payload) ->
-        RecordForwardingCodec.isRequest(payload)
-            ? handleMergeRequest(payload)
-            : handlerOfOtherRequests.answer(from, payload);
-  }
-
-  private CompletableFuture<byte[]> handleMergeRequest(byte[] request) {
+  /** Handles {@link MemberRequest#FORWARD_RECORDS}. */
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
     List<SessionRecord> records;
     try {
       records = RecordForwardingCodec.decodeRequest(request);

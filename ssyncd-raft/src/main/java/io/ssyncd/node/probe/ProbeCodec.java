@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeStatus.ProbeStatus.State;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.probe.ProbeResult.Certificate;
 import io.ssyncd.node.probe.ProbeResult.Outcome;
 import io.ssyncd.session.Bytes;
@@ -25,7 +26,6 @@ import org.jspecify.annotations.Nullable;
  * malformed message.
  */
 final class ProbeCodec {
-  static final byte TAG = 123;
   private static final int MAX_TEXT_BYTES = 255;
   private static final int MAX_MESSAGE_BYTES = 1024;
   private static final int MAX_GAP_BYTES = 200;
@@ -58,7 +58,7 @@ final class ProbeCodec {
   }
 
   static byte[] encode(Request request) {
-    ByteBuffer to = ByteBuffer.allocate(MAX_MESSAGE_BYTES).put(TAG);
+    ByteBuffer to = ByteBuffer.allocate(MAX_MESSAGE_BYTES).put(MemberRequest.RUN_PROBE.tag());
     putText(to, request.probe()).putInt(request.checksum());
     return toArray(putText(to, request.target()).putInt((int) request.timeout().toMillis()));
   }

@@ -111,15 +111,12 @@ public final class ProbeRunner implements AutoCloseable {
         timeout.plus(REPORT_TIMEOUT));
   }
 
-  /** Returns a handler for other members' requests, which passes on those of other types. */
-  public ReplicatedLog.Questions createRequestHandler(ReplicatedLog.Questions next) {
-    return (from, request) ->
-        request.length > 0 && request[0] == ProbeCodec.TAG
-            ? completedFuture(request)
-                .thenApply(ProbeCodec::decodeRequest)
-                .thenCompose(this::runHere)
-                .thenApply(ProbeCodec::encode)
-            : next.answer(from, request);
+  /** Handles {@link MemberRequest#RUN_PROBE}. */
+  public CompletableFuture<byte[]> answer(String from, byte[] request) {
+    return completedFuture(request)
+        .thenApply(ProbeCodec::decodeRequest)
+        .thenCompose(this::runHere)
+        .thenApply(ProbeCodec::encode);
   }
 
   private CompletableFuture<ProbeResult> runHere(ProbeCodec.Request request) {

@@ -89,19 +89,13 @@ public final class ClusterServiceRegistry {
                 new PerServiceClusterLink(code, raft, proposer, proposalTimeout, members, table)));
   }
 
-  /**
-   * Returns a handler that routes other members' requests to a service by their first byte.
-   *
-   * @param handlerOfOtherRequests handles the requests that belong to no service
-   */
-  public ReplicatedLog.Questions createPeerRequestRouter(
-      ReplicatedLog.Questions handlerOfOtherRequests) {
-    return (from, request) -> {
-      ClusterService targetService = request.length == 0 ? null : services.get(request[0] & 0xFF);
-      return targetService == null
-          ? handlerOfOtherRequests.answer(from, request)
-          : targetService.answer(from, Arrays.copyOfRange(request, 1, request.length));
-    };
+  /** Returns the handler of the service with the given code, if this member has that service. */
+  public Optional<ReplicatedLog.Questions> findHandler(byte code) {
+    return Optional.ofNullable(services.get(code & 0xFF))
+        .map(
+            service ->
+                (from, request) ->
+                    service.answer(from, Arrays.copyOfRange(request, 1, request.length)));
   }
 
   /**

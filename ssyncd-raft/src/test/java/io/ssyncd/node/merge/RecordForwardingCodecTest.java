@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import java.util.Arrays;
@@ -22,7 +23,7 @@ class RecordForwardingCodecTest {
   @Test
   void recordsSurviveTheRoundTrip() throws Exception {
     byte[] request = request(new Mutation.Put(session("k", 5)));
-    assertThat(RecordForwardingCodec.isRequest(request)).isTrue();
+    assertThat(MemberRequest.of(request)).isEqualTo(MemberRequest.FORWARD_RECORDS);
     assertThat(RecordForwardingCodec.decodeRequest(request)).containsExactly(session("k", 5));
   }
 
