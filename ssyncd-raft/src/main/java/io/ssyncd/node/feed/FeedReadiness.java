@@ -1,5 +1,6 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Readiness.Impact;
 import io.ssyncd.node.Warning;
@@ -31,7 +32,7 @@ public final class FeedReadiness {
   private final LocalFeed local;
   private long traffic;
   private volatile @Nullable Long trafficNanos;
-  private @Nullable Long idleSinceNanos;
+  private final GracePeriod standbyUptime = new GracePeriod(MIN_STANDBY_UPTIME);
   private boolean everConnected;
 
   /**
@@ -170,10 +171,8 @@ public final class FeedReadiness {
         || roleAndSettings.isLeader()
         || roleAndSettings.holdsVip()
         || !local.feed().kind().isProxy()) {
-      idleSinceNanos = null;
-    } else if (idleSinceNanos == null) {
-      idleSinceNanos = nowNanos;
-    } else if (nowNanos - idleSinceNanos >= MIN_STANDBY_UPTIME.toNanos()) {
+      standbyUptime.reset();
+    } else if (standbyUptime.update(/* holds= */ true, nowNanos)) {
       ranOnStandby = true;
       if (!roleAndSettings.vipFollowsLeader()) {
         roleAndSettings.marker().setAndPersist();

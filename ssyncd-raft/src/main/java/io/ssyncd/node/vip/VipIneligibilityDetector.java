@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.concurrent.GracePeriod;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -44,9 +45,9 @@ final class VipIneligibilityDetector {
 
   private final VrrpStateTracker states;
   private final boolean usesPriority;
-  private final Debouncer host = new Debouncer(HOST_PROBLEM_DELAY);
-  private final Debouncer fault = new Debouncer(VRRP_STATE_DELAY);
-  private final Debouncer lowest = new Debouncer(VRRP_STATE_DELAY);
+  private final GracePeriod host = new GracePeriod(HOST_PROBLEM_DELAY);
+  private final GracePeriod fault = new GracePeriod(VRRP_STATE_DELAY);
+  private final GracePeriod lowest = new GracePeriod(VRRP_STATE_DELAY);
   private @Nullable Long lowestSeenNanos;
   private volatile boolean faulted;
 
@@ -72,10 +73,10 @@ final class VipIneligibilityDetector {
       int trackValue, int configuredPriority, @Nullable String healthProbeProblem, long nowNanos) {
     String stopped = states.areAllInstancesInStates(VrrpState.STOP) ? NOT_RUNNING : null;
     String known = healthProbeProblem != null ? healthProbeProblem : stopped;
-    boolean blocked = host.debounce(known != null, nowNanos);
+    boolean blocked = host.update(known != null, nowNanos);
     boolean unexplained = known == null && trackValue > TrackFile.FORCE_FAULT;
     faulted =
-        fault.debounce(
+        fault.update(
             unexplained && states.areAllInstancesInStates(VrrpState.FAULT, VrrpState.STOP),
             nowNanos);
     if (!usesPriority || !states.allInstancesHaveLowestVrrpPriority()) {
@@ -85,7 +86,7 @@ final class VipIneligibilityDetector {
     }
     boolean isLowest =
         lowestSeenNanos != null && nowNanos - lowestSeenNanos < LOW_PRIORITY_RETENTION.toNanos();
-    boolean outranked = lowest.debounce(isLowest, nowNanos);
+    boolean outranked = lowest.update(isLowest, nowNanos);
     if (blocked) {
       return known;
     }
@@ -99,21 +100,5 @@ final class VipIneligibilityDetector {
    */
   boolean hasVrrpFaultUnrelatedToTrackFile() {
     return faulted;
-  }
-
-  /** Tells whether a condition has held without interruption for a given time. */
-  private static final class Debouncer {
-    private final Duration minDuration;
-    private @Nullable Long sinceNanos;
-
-    Debouncer(Duration minDuration) {
-      this.minDuration = minDuration;
-    }
-
-    boolean debounce(boolean conditionIsTrue, long nowNanos) {
-      long since = sinceNanos == null ? nowNanos : sinceNanos;
-      sinceNanos = conditionIsTrue ? since : null;
-      return conditionIsTrue && nowNanos - since >= minDuration.toNanos();
-    }
   }
 }
