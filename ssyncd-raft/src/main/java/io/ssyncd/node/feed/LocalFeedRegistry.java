@@ -12,6 +12,8 @@ import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.RecordWarning;
+import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -405,6 +407,18 @@ public final class LocalFeedRegistry implements HostRecords {
     List.copyOf(live.values()).forEach(this::close);
     publishFeedsToOtherThreads(Map.of());
     return CompletableFuture.allOf(closing.values().toArray(CompletableFuture[]::new));
+  }
+
+  /** Returns the warnings of all feeds, each with a subject. Thread-safe. */
+  public List<Warning> warnings() {
+    List<Warning> all = new ArrayList<>();
+    for (LocalFeed local : allFeeds()) {
+      String subject = WarningSubjectNames.subjectForFeed(local.feed());
+      local
+          .warnings()
+          .forEach(each -> all.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
+    }
+    return all;
   }
 
   /**

@@ -6,7 +6,6 @@ import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
@@ -59,7 +58,6 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.merge.ProposalRouter;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
-import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.probe.ProbeRunner;
@@ -68,16 +66,15 @@ import io.ssyncd.node.readiness.Withdrawal;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
-import io.ssyncd.node.status.FaultMonitor;
 import io.ssyncd.node.status.ForgottenStopCheck;
 import io.ssyncd.node.status.LeaderChangeHistory;
 import io.ssyncd.node.status.MemberStatusPublisher;
 import io.ssyncd.node.status.NodeStateChangeNotifier;
 import io.ssyncd.node.status.NodeStatusAssembler;
 import io.ssyncd.node.status.ReadinessMonitor;
+import io.ssyncd.node.status.WarningRegistry;
 import io.ssyncd.node.vip.KeepalivedAgreement;
 import io.ssyncd.node.vip.LocalVipMonitor;
-import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.vip.VipFlapDetector;
 import io.ssyncd.node.vip.VipWatch;
@@ -86,7 +83,6 @@ import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -149,7 +145,7 @@ public final class NodeComponents {
   public final WriteCommandExecutor writes;
   final FollowerTrafficDetector followerTraffic;
   public final NodeStatusAssembler status;
-  final FaultMonitor faults = new FaultMonitor(this::ownWarnings, this::onFaultsChanged);
+  final WarningRegistry warnings;
   final ForgottenStopCheck stops;
   final NodeStateChangeNotifier changes;
   public final StandbySyncScheduler standbySync;
@@ -375,6 +371,7 @@ public final class NodeComponents {
     this.verifiedHandovers =
         new HandoverCoordinator(
             runtime, plannedHandovers, trials, probes, feeds::hasRecentClientTraffic);
+    this.warnings = new WarningRegistry(config.name());
     this.statusPublisher =
         new MemberStatusPublisher(
             runtime,
@@ -386,7 +383,7 @@ public final class NodeComponents {
             gate,
             services,
             leadership,
-            faults,
+            warnings,
             purgeCompactor,
             readiness);
     this.changes =
@@ -458,26 +455,39 @@ public final class NodeComponents {
             gate,
             digests,
             limits,
-            this::vipStatus,
+            vipFlaps,
             vipMonitor,
             leadership,
-            Arrays.asList(
-                this::membershipMismatchWarning,
-                vipFlaps::warning,
-                followerTraffic::warning,
-                standbySync::syncLagWarning,
-                track::warning,
-                () ->
-                    track.guardNotice(
-                        vipMonitor,
-                        feeds.clientPorts(),
-                        probes.probes().stream().map(probe -> probe.port()).toList()),
-                unrestorableRecords::unrestorableRecordsWarning,
-                snapshots::unfinishedRestoreWarning,
-                clears::clearFailureWarning,
-                directory::removedOrReplacedWarning,
-                this::haltWarning),
-            () -> Stream.concat(Stream.of(stops, merge), observers.statusParts().stream()));
+            warnings,
+            () ->
+                Stream.concat(
+                    merge.queues().stream(),
+                    observers.statusParts().stream().flatMap(part -> part.queues().stream())));
+    warnings.addAll(feeds::warnings);
+    warnings.addAll(() -> members.keepalivedAgreement().warnings());
+    warnings.addAll(() -> vipMonitor.warnings().toList());
+    warnings.addAll(leadership::warnings);
+    warnings.addAll(() -> probeMonitor.overview().warnings(runtime.now()));
+    warnings.add(feeds::tooManyFeedsWarning);
+    warnings.add(this::membershipMismatchWarning);
+    warnings.add(vipFlaps::warning);
+    warnings.add(followerTraffic::warning);
+    warnings.add(standbySync::syncLagWarning);
+    warnings.add(track::warning);
+    warnings.add(
+        () ->
+            track.guardNotice(
+                vipMonitor,
+                feeds.clientPorts(),
+                probes.probes().stream().map(probe -> probe.port()).toList()));
+    warnings.add(unrestorableRecords::unrestorableRecordsWarning);
+    warnings.add(snapshots::unfinishedRestoreWarning);
+    warnings.add(clears::clearFailureWarning);
+    warnings.add(directory::removedOrReplacedWarning);
+    warnings.add(this::haltWarning);
+    warnings.addAll(stops::warnings);
+    warnings.addAll(
+        () -> observers.statusParts().stream().flatMap(part -> part.warnings().stream()).toList());
     this.stallWatch = new NodeThreadWatchdog(this);
     this.dispatcher = new NodeEventDispatcher(runtime, this);
   }
@@ -588,14 +598,6 @@ public final class NodeComponents {
             threads.node());
   }
 
-  private List<Warning> ownWarnings() {
-    return status.ownWarnings();
-  }
-
-  private void onFaultsChanged() {
-    threads.node().execute(statusPublisher::publish);
-  }
-
   private void onVipMoved() {
     dispatcher.onVipOrMaintenanceModeChanged();
   }
@@ -630,33 +632,6 @@ public final class NodeComponents {
 
   private @Nullable Warning haltWarning() {
     return dispatcher.haltWarning();
-  }
-
-  private NodeStatus.AddressStatus vipStatus() {
-    Decision decision = leadership.lastDecision();
-    boolean tracked = config.promotion().trackFile().isPresent();
-    String caveat = decision.track() == TrackFile.READY ? describeWhyLeaderMayLackSessions() : null;
-    return new NodeStatus.AddressStatus(
-        tracked ? decision.track() : null,
-        tracked ? decision.trackWhy() + (caveat == null ? "" : ", but " + caveat) : null,
-        vipMonitor.vipWatch().vipLocationName(),
-        vipMonitor.vrrpInstanceStates(),
-        vipFlaps.moveCount(),
-        vipMonitor.parsedNotificationCount(),
-        vipMonitor.malformedNotificationCount(),
-        decision.rule().word(),
-        decision.why());
-  }
-
-  private @Nullable String describeWhyLeaderMayLackSessions() {
-    String left = unrestorableRecords.describeUnrestorableRecords();
-    if (left != null) {
-      return "this member does not restore " + left;
-    }
-    return vipMonitor.vipWatch().isVipLocationKnown() || leadership.localFacts().hasRecords()
-        ? null
-        : "the replicated state is empty, and this member cannot tell which member serves clients"
-            + " because promotion.vip is not set";
   }
 
   /**

@@ -49,7 +49,6 @@ public final class NodeEventDispatcher {
   private boolean leaseCheckScheduled;
   private boolean hadQuorumAtLastTick;
   private volatile @Nullable Warning haltWarning;
-  private String loggedMembershipProblems = "";
   private String lastLeader = "";
   private boolean closing;
   private volatile long tickedNanos;
@@ -128,7 +127,11 @@ public final class NodeEventDispatcher {
     components.stallWatch.start();
     components.probeMonitor.applyConfiguration();
     Duration statusInterval = components.tuning.memberStatusInterval();
-    components.faults.start(components.threads.faults(), statusInterval);
+    components.warnings.startSampling(
+        components.threads.faults(),
+        statusInterval,
+        components.status::ownWarnings,
+        () -> loop.execute(components.statusPublisher::publish));
     components
         .threads
         .faults()
@@ -424,15 +427,11 @@ public final class NodeEventDispatcher {
                     .map(Warning::text)
                     .stream())
             .collect(Collectors.joining("; "));
-    if (!now.equals(loggedMembershipProblems)) {
-      loggedMembershipProblems = now;
-      if (now.isEmpty()) {
-        log.info(
-            "This member belongs to the cluster, and {} lists the same members.",
-            components.config.log().audience().choose("ssyncd.conf", "members(...)"));
-      } else {
-        log.warn("{}", now);
-      }
-    }
+    components.warnings.logChange(
+        ClusterWarning.MEMBERS_DIFFER,
+        now,
+        "This member belongs to the cluster, and "
+            + components.config.log().audience().choose("ssyncd.conf", "members(...)")
+            + " lists the same members.");
   }
 }

@@ -5,8 +5,6 @@ import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
-import io.ssyncd.node.Warning;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
@@ -38,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  * leader. On the leader, it merges the records that any member has sent, including the leader
  * itself.
  */
-public final class RecordMergeCoordinator implements StatusPart, TableListener {
+public final class RecordMergeCoordinator implements TableListener {
   /**
    * A practically infinite "time since this host last held the VIP", for a host that never held it.
    */
@@ -281,12 +279,6 @@ public final class RecordMergeCoordinator implements StatusPart, TableListener {
         : feeds.commitAndApplyForwardedRecords(records);
   }
 
-  @Override
-  public List<Warning> warnings() {
-    return List.of();
-  }
-
-  @Override
   public List<NodeStatus.QueueStatus> queues() {
     return forwarders.values().stream().map(RecordForwarder::status).toList();
   }

@@ -1,8 +1,6 @@
 package io.ssyncd.node.status;
 
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.warning.RecordWarning;
@@ -19,7 +17,7 @@ import java.util.function.BooleanSupplier;
  * Warns if an operator has stopped replication while this host's proxy or rules still take new
  * clients. It does not affect readiness, because no other member would be a better leader.
  */
-public final class ForgottenStopCheck implements StatusPart {
+public final class ForgottenStopCheck {
   private final NodeConfig config;
   private final TableView table;
   private final LocalFeedRegistry feeds;
@@ -62,7 +60,6 @@ public final class ForgottenStopCheck implements StatusPart {
     return stopped.stream().filter(inUse::contains).toList();
   }
 
-  @Override
   public List<Warning> warnings() {
     // A start clears the warning at once, not at the next poll.
     return confirmed.stream()
@@ -75,10 +72,5 @@ public final class ForgottenStopCheck implements StatusPart {
                         .formatted(subject, config.name()),
                     WarningField.SUBJECT.withValue(subject)))
         .toList();
-  }
-
-  @Override
-  public List<NodeStatus.QueueStatus> queues() {
-    return List.of();
   }
 }

@@ -47,7 +47,7 @@ public final class MemberStatusPublisher {
   private final ClusterServiceRegistry services;
   private final LeadershipController leadership;
   private final PostPurgeLogCompactor purged;
-  private final FaultMonitor faults;
+  private final WarningRegistry warnings;
   private final ReadinessMonitor monitor;
   private final long startedMs;
   private @Nullable MemberStatusMessage last;
@@ -63,7 +63,7 @@ public final class MemberStatusPublisher {
       RollingUpgradeGate gate,
       ClusterServiceRegistry services,
       LeadershipController leadership,
-      FaultMonitor faults,
+      WarningRegistry warnings,
       PostPurgeLogCompactor purged,
       ReadinessMonitor monitor) {
     this.startedMs = runtime.currentTimeMillis();
@@ -75,7 +75,7 @@ public final class MemberStatusPublisher {
     this.gate = gate;
     this.services = services;
     this.leadership = leadership;
-    this.faults = faults;
+    this.warnings = warnings;
     this.purged = purged;
     this.monitor = monitor;
   }
@@ -108,7 +108,7 @@ public final class MemberStatusPublisher {
             availableHostFeatures(),
             vipMonitor.keepalivedReport(),
             RELEASE,
-            faults.report(),
+            warnings.faultReport(),
             leadership.localFacts().hasRecords(),
             monitor.lastServedMs(),
             feeds
@@ -154,7 +154,7 @@ public final class MemberStatusPublisher {
             message.parts(),
             message.keepalived(),
             RELEASE,
-            faults.report(),
+            warnings.faultReport(),
             message.hasRecords(),
             message.lastServedMs(),
             message.activeActive()));

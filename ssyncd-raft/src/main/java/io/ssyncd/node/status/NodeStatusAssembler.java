@@ -9,7 +9,6 @@ import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -24,12 +23,14 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.FaultReport;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.node.vip.TrackFile;
+import io.ssyncd.node.vip.VipFlapDetector;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningField;
-import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.SessionTable;
@@ -59,19 +60,16 @@ public final class NodeStatusAssembler {
   private final RollingUpgradeGate gate;
   private final ReplicaConsistencyChecker digests;
   private final RecordLimiter limits;
-  private final Supplier<NodeStatus.AddressStatus> vipStatus;
+  private final VipFlapDetector vipFlaps;
   private final LocalVipMonitor vipMonitor;
   private final LeadershipController leadership;
-  private final List<Supplier<@Nullable Warning>> warningSources;
-  private final Supplier<Stream<StatusPart>> statusParts;
+  private final WarningRegistry registry;
+  private final Supplier<Stream<NodeStatus.QueueStatus>> otherQueues;
   private final Instant since;
 
   /**
-   * @param vipStatus supplies the status of the VIP and the track file
-   * @param warningSources suppliers that each return one warning, or null if there is nothing to
-   *     report
-   * @param statusParts supplies the components that add their own warnings and queues to the
-   *     status; the daemon registers some of them after startup
+   * @param otherQueues supplies the queues of the remaining components; the daemon registers some
+   *     of them after startup
    */
   public NodeStatusAssembler(
       MemberRuntime runtime,
@@ -85,11 +83,11 @@ public final class NodeStatusAssembler {
       RollingUpgradeGate gate,
       ReplicaConsistencyChecker digests,
       RecordLimiter limits,
-      Supplier<NodeStatus.AddressStatus> vipStatus,
+      VipFlapDetector vipFlaps,
       LocalVipMonitor vipMonitor,
       LeadershipController leadership,
-      List<Supplier<@Nullable Warning>> warningSources,
-      Supplier<Stream<StatusPart>> statusParts) {
+      WarningRegistry registry,
+      Supplier<Stream<NodeStatus.QueueStatus>> otherQueues) {
     this.runtime = runtime;
     this.since = runtime.now();
     this.config = config;
@@ -102,11 +100,11 @@ public final class NodeStatusAssembler {
     this.gate = gate;
     this.digests = digests;
     this.limits = limits;
-    this.vipStatus = vipStatus;
+    this.vipFlaps = vipFlaps;
     this.vipMonitor = vipMonitor;
     this.leadership = leadership;
-    this.warningSources = warningSources;
-    this.statusParts = statusParts;
+    this.registry = registry;
+    this.otherQueues = otherQueues;
   }
 
   public NodeStatus currentStatus() {
@@ -132,7 +130,7 @@ public final class NodeStatusAssembler {
         table.digest(),
         compared,
         all,
-        vipStatus.get(),
+        vipStatus(),
         table.counts(),
         buildFeedStatuses(),
         buildQueueStatuses(),
@@ -150,6 +148,33 @@ public final class NodeStatusAssembler {
         view,
         members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness()),
         digests.latestReport());
+  }
+
+  private NodeStatus.AddressStatus vipStatus() {
+    Decision decision = leadership.lastDecision();
+    boolean tracked = config.promotion().trackFile().isPresent();
+    String caveat = decision.track() == TrackFile.READY ? describeWhyLeaderMayLackSessions() : null;
+    return new NodeStatus.AddressStatus(
+        tracked ? decision.track() : null,
+        tracked ? decision.trackWhy() + (caveat == null ? "" : ", but " + caveat) : null,
+        vipMonitor.vipWatch().vipLocationName(),
+        vipMonitor.vrrpInstanceStates(),
+        vipFlaps.moveCount(),
+        vipMonitor.parsedNotificationCount(),
+        vipMonitor.malformedNotificationCount(),
+        decision.rule().word(),
+        decision.why());
+  }
+
+  private @Nullable String describeWhyLeaderMayLackSessions() {
+    String left = readiness.unrestorableRecords().describeUnrestorableRecords();
+    if (left != null) {
+      return "this member does not restore " + left;
+    }
+    return vipMonitor.vipWatch().isVipLocationKnown() || leadership.localFacts().hasRecords()
+        ? null
+        : "the replicated state is empty, and this member cannot tell which member serves clients"
+            + " because promotion.vip is not set";
   }
 
   private String ownRoleName(LogStatus log) {
@@ -200,7 +225,7 @@ public final class NodeStatusAssembler {
             table.clearOrPurgeTimeCount(),
             SessionTable.MAX_CLEAR_OR_PURGE_TIMES,
             table.clearOrPurgeTimeOverflows()));
-    statusParts.get().forEach(part -> all.addAll(part.queues()));
+    otherQueues.get().forEach(all::add);
     return all;
   }
 
@@ -216,6 +241,7 @@ public final class NodeStatusAssembler {
         .toList();
   }
 
+  /** Derives the first warnings from the values that the status shows, so that both agree. */
   private List<Warning> warnings(
       LogStatus log,
       LeaderPromotion.Snapshot promotionSnapshot,
@@ -264,24 +290,7 @@ public final class NodeStatusAssembler {
                   + (size.max() >> 20)
                   + " MiB. Records beyond the limit are not replicated."));
     }
-    for (LocalFeed local : feeds.allFeeds()) {
-      String subject = WarningSubjectNames.subjectForFeed(local.feed());
-      local
-          .warnings()
-          .forEach(each -> warnings.add(WarningField.SUBJECT.addToWarningIfAbsent(each, subject)));
-    }
-    warnings.addAll(members.keepalivedAgreement().warnings());
-    vipMonitor.warnings().forEach(warnings::add);
-    warnings.addAll(leadership.warnings());
-    warnings.addAll(readiness.probes().overview().warnings(runtime.now()));
-    Stream.concat(Stream.of(feeds::tooManyFeedsWarning), warningSources.stream())
-        .map(Supplier::get)
-        .filter(java.util.Objects::nonNull)
-        .forEach(warnings::add);
-    statusParts.get().forEach(part -> warnings.addAll(part.warnings()));
-    return warnings.stream()
-        .map(each -> WarningSubjectNames.withDefaultMemberAndSubject(each, config.name()))
-        .toList();
+    return registry.collect(warnings);
   }
 
   /**

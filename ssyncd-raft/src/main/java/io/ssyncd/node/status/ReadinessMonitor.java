@@ -169,6 +169,10 @@ public final class ReadinessMonitor {
     return inputs.servingRecord().lastServedMs();
   }
 
+  UnrestorableRecordsCheck unrestorableRecords() {
+    return inputs.unrestorableRecords();
+  }
+
   ProbeMonitor probes() {
     return inputs.probes();
   }

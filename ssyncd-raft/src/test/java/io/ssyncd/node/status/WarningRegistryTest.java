@@ -10,36 +10,36 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
-class FaultMonitorTest {
+class WarningRegistryTest {
   private final List<Warning> warnings = new ArrayList<>();
   private final AtomicInteger changes = new AtomicInteger();
-  private final FaultMonitor monitor = new FaultMonitor(() -> warnings, changes::incrementAndGet);
+  private final WarningRegistry registry = new WarningRegistry("a");
 
   /** The text differs each time, as it does if it contains a duration. */
   private void sampleFault(int times) {
     for (int i = 0; i < times; i++) {
       warnings.add(VipWarning.VIP_ELSEWHERE.createWarning("sample " + i));
-      monitor.sample();
+      registry.sample(warnings, changes::incrementAndGet);
       warnings.clear();
     }
   }
 
   @Test
   void briefWarningsAreNotReported() {
-    sampleFault(FaultMonitor.MIN_SAMPLES - 1);
-    monitor.sample();
-    sampleFault(FaultMonitor.MIN_SAMPLES - 1);
+    sampleFault(WarningRegistry.MIN_SAMPLES - 1);
+    registry.sample(warnings, changes::incrementAndGet);
+    sampleFault(WarningRegistry.MIN_SAMPLES - 1);
 
     assertThat(changes).hasValue(0);
   }
 
   @Test
   void lastingFaultIsReportedUntilTheFirstSampleWithoutIt() {
-    sampleFault(FaultMonitor.MIN_SAMPLES);
-    assertThat(monitor.report().total()).isEqualTo(1);
+    sampleFault(WarningRegistry.MIN_SAMPLES);
+    assertThat(registry.faultReport().total()).isEqualTo(1);
 
-    monitor.sample();
-    assertThat(monitor.report()).isEqualTo(FaultReport.NONE);
+    registry.sample(warnings, changes::incrementAndGet);
+    assertThat(registry.faultReport()).isEqualTo(FaultReport.NONE);
     assertThat(changes).hasValue(2);
   }
 }
