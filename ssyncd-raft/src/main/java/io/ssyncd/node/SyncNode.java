@@ -661,7 +661,7 @@ public final class SyncNode implements AutoCloseable {
    * could be an old one.
    */
   boolean hasCaughtUpWithLogSinceStartup() {
-    return requireStartedComponents().clears.canDetectReplayedClearCommands();
+    return requireStartedComponents().startup.isCaughtUp();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */

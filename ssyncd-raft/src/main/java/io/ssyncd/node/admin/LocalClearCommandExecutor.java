@@ -2,13 +2,12 @@ package io.ssyncd.node.admin;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.StartupBarrier;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
@@ -19,7 +18,6 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -40,22 +38,20 @@ import org.slf4j.LoggerFactory;
  * deleted records again as the leader. The deletion runs after any queued writes.
  *
  * <p>Commands that are replayed from the log at startup are ignored, because they would delete
- * newer records. Standby sync removes the leftovers of such commands instead. A read barrier at
- * startup determines where the replay ends.
+ * newer records. Standby sync removes the leftovers of such commands instead. The {@link
+ * StartupBarrier} determines where the replay ends.
  *
  * <p>Thread-safe.
  */
 public final class LocalClearCommandExecutor implements TableListener {
-  private static final Duration RETRY = Duration.ofMillis(250);
-  private static final Duration BARRIER_TIMEOUT = Duration.ofSeconds(10);
+
   private static final Logger log = LoggerFactory.getLogger(LocalClearCommandExecutor.class);
 
-  private final MemberRuntime runtime;
-  private final ReplicatedLog raft;
+  private final StartupBarrier startup;
   private final LocalFeedRegistry feeds;
   private final NodeLoop loop;
   private final TableView table;
-  private volatile long startupBarrierIndex = Long.MAX_VALUE;
+
   private volatile CompletableFuture<SortedMap<Scope, Integer>> latestResult =
       CompletableFuture.completedFuture(new TreeMap<>());
 
@@ -70,51 +66,11 @@ public final class LocalClearCommandExecutor implements TableListener {
   private final Map<Feed, Warning> diskFailures = new ConcurrentHashMap<>();
 
   public LocalClearCommandExecutor(
-      MemberRuntime runtime,
-      ReplicatedLog raft,
-      LocalFeedRegistry feeds,
-      NodeLoop loop,
-      TableView table) {
-    this.runtime = runtime;
-    this.raft = raft;
+      StartupBarrier startup, LocalFeedRegistry feeds, NodeLoop loop, TableView table) {
+    this.startup = startup;
     this.table = table;
     this.feeds = feeds;
     this.loop = loop;
-  }
-
-  /**
-   * Determines, through a Raft read barrier, which log entries were committed before this daemon
-   * started. Clear commands in those entries are only being replayed, and must not delete local
-   * records again. Retries until the barrier succeeds. Call after the log is open.
-   */
-  public void determineCommitIndexAtStartup() {
-    CompletableFuture<Long> barrier;
-    try {
-      barrier = raft.barrier();
-    } catch (RuntimeException e) {
-      barrier = CompletableFuture.failedFuture(e);
-    }
-    var unused =
-        runtime
-            .orTimeout(barrier.copy(), BARRIER_TIMEOUT)
-            .whenComplete(
-                (index, error) -> {
-                  if (error == null) {
-                    startupBarrierIndex = index;
-                    forgetDeletedRecords();
-                  } else {
-                    loop.execute(() -> loop.schedule(RETRY, this::determineCommitIndexAtStartup));
-                  }
-                });
-  }
-
-  /**
-   * Returns whether this member can tell new {@code clear} commands from those replayed from the
-   * log. It can once the first read barrier after startup has succeeded. Until then, no command
-   * deletes local records.
-   */
-  public boolean canDetectReplayedClearCommands() {
-    return startupBarrierIndex != Long.MAX_VALUE;
   }
 
   /** Returns the number of records that the latest clear command removed from each local table. */
@@ -134,7 +90,7 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    if (index <= startupBarrierIndex || outcome != Outcome.APPLIED) {
+    if (startup.mayBeReplayed(index) || outcome != Outcome.APPLIED) {
       return;
     }
     if (entry instanceof Entry.Command command
@@ -150,13 +106,16 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   @Override
   public void restored(long index) {
-    if (canDetectReplayedClearCommands()) {
+    if (startup.isCaughtUp()) {
       forgetDeletedRecords();
     }
   }
 
-  /** Runs on the node thread, because that thread opens the endpoints at startup. */
-  private void forgetDeletedRecords() {
+  /**
+   * Catches up on purges. Runs on the node thread, because that thread opens the endpoints at
+   * startup.
+   */
+  public void forgetDeletedRecords() {
     loop.execute(
         () ->
             feeds.listOpenFeedsOfKinds(List.of(Kind.values())).forEach(this::forgetDeletedRecords));
@@ -164,7 +123,7 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   /** Catches up on the purges that were applied while the feed was stopped. */
   public void onOpened(LocalFeed local) {
-    if (canDetectReplayedClearCommands() && local.isOpen()) {
+    if (startup.isCaughtUp() && local.isOpen()) {
       forgetDeletedRecords(local);
     }
   }

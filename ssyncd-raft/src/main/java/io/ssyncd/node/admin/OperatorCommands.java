@@ -3,6 +3,7 @@ package io.ssyncd.node.admin;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.base.StartupBarrier;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.util.SortedMap;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class OperatorCommands {
   private final NodeConfig config;
+  private final StartupBarrier startup;
   private final FarmNameValidator farms;
   private final OperatorCommandExecutor commands;
   private final LocalClearCommandExecutor clears;
@@ -24,7 +26,9 @@ public final class OperatorCommands {
       NodeConfig config,
       FarmNameValidator farms,
       OperatorCommandExecutor commands,
-      LocalClearCommandExecutor clears) {
+      LocalClearCommandExecutor clears,
+      StartupBarrier startup) {
+    this.startup = startup;
     this.config = config;
     this.farms = farms;
     this.commands = commands;
@@ -43,7 +47,7 @@ public final class OperatorCommands {
    * table; see {@code SyncNode.clear}.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    if (!config.witness() && !clears.canDetectReplayedClearCommands()) {
+    if (!config.witness() && !startup.isCaughtUp()) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
               "This member has not caught up with the cluster since it started. Retry shortly."));

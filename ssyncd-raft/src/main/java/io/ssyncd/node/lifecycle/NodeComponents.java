@@ -27,6 +27,7 @@ import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.base.ServingRecord;
+import io.ssyncd.node.base.StartupBarrier;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.diff.TableDiffs;
@@ -132,6 +133,7 @@ public final class NodeComponents {
   final VipFlapDetector vipFlaps;
   final NodeThreadWatchdog stallWatch;
   final LocalReplicaRestorer restorer;
+  public final StartupBarrier startup;
   final LastKnownReplica lastKnown;
   public final LeaderTermComponentFactory leaderTerms;
   public final RecordImportFactory imports;
@@ -192,8 +194,9 @@ public final class NodeComponents {
     this.threads = NodeThreads.of(runtime, config.name());
     NodeLoop loop = threads.node();
     this.limits = new RecordLimiter(config.limits(), tuning.maxRecordBytes(), table);
+    this.startup = new StartupBarrier(runtime, raft, loop);
     this.lastKnown =
-        new LastKnownReplica(raft, table, services.servicesByCode().keySet(), this::hasCaughtUp);
+        new LastKnownReplica(raft, table, services.servicesByCode().keySet(), startup::isCaughtUp);
     this.feeds =
         new LocalFeedRegistry(
             runtime,
@@ -274,7 +277,7 @@ public final class NodeComponents {
             freshness,
             promotion::leaderTerm,
             () -> loop.execute(this::onRecordsRestoredWithoutQuorum));
-    this.clears = new LocalClearCommandExecutor(runtime, raft, feeds, loop, toWrite);
+    this.clears = new LocalClearCommandExecutor(startup, feeds, loop, toWrite);
     this.restorer = new LocalReplicaRestorer(runtime, config, tuning, loop, feeds, writes);
     this.unrestorableRecords = new UnrestorableRecordsCheck(config, table, feeds);
     ServingRecord servingRecord =
@@ -321,7 +324,7 @@ public final class NodeComponents {
                 maintenanceMode::isEnabled,
                 outvoted::isSet,
                 servingRecord,
-                clears::canDetectReplayedClearCommands,
+                startup::isCaughtUp,
                 new StandbyRunsProxiesMarkerFile(
                     config.dataDirectory(), threads.persistence()::execute)));
     this.track = new TrackFileUpdater(runtime, config, maintenanceMode, threads.trackFileWriter());
@@ -342,7 +345,7 @@ public final class NodeComponents {
                 lastKnown,
                 freshness,
                 maintenanceMode,
-                this::hasCaughtUp,
+                startup::isCaughtUp,
                 readiness::localReadiness));
     this.leadership =
         new LeadershipController(
@@ -397,7 +400,7 @@ public final class NodeComponents {
     OperatorCommandExecutor commands =
         new OperatorCommandExecutor(runtime, proposer, table, tuning.commandTimeout());
     FarmNameValidator farms = new FarmNameValidator(config, feeds::configuredFeeds, raft, table);
-    this.operatorCommands = new OperatorCommands(config, farms, commands, clears);
+    this.operatorCommands = new OperatorCommands(config, farms, commands, clears, startup);
     this.diffs =
         new TableDiffs(
             runtime,
@@ -409,13 +412,7 @@ public final class NodeComponents {
     this.histories = new Histories(raft, new LocalProxyKeyAliases(feeds));
     this.standbySync =
         new StandbySyncScheduler(
-            runtime,
-            config,
-            toWrite,
-            feeds,
-            loop,
-            clears::canDetectReplayedClearCommands,
-            vipMonitor::vipWatch);
+            runtime, config, toWrite, feeds, loop, startup::isCaughtUp, vipMonitor::vipWatch);
     this.merge =
         new RecordMergeCoordinator(
             runtime,
@@ -424,7 +421,7 @@ public final class NodeComponents {
             lastKnown::current,
             leaderClockOffset::leaderClockAheadOfLocalMs,
             () -> gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS),
-            clears::canDetectReplayedClearCommands,
+            startup::isCaughtUp,
             vipMonitor,
             promotion::leaderFeedsOfCurrentTerm,
             new RecordMergeCoordinator.ForwardingThreads(
@@ -437,7 +434,7 @@ public final class NodeComponents {
             table,
             lastKnown,
             leaderClockOffset::leaderClockAheadOfLocalMs,
-            this::hasCaughtUp,
+            startup::isCaughtUp,
             feeds,
             leaderTerms.proposalQueue());
     this.stops =
@@ -580,10 +577,6 @@ public final class NodeComponents {
             track.value(), agreement.findPeerWithKeepalived(config.name()).orElse(null))
         .worseOf(track.readiness())
         .worseOf(agreement.readinessOf(config.name()));
-  }
-
-  private boolean hasCaughtUp() {
-    return clears.canDetectReplayedClearCommands();
   }
 
   private CompletableFuture<Void> whenQueuedChangesCommitted() {

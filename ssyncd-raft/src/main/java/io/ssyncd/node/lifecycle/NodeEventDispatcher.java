@@ -108,7 +108,7 @@ public final class NodeEventDispatcher {
     NodeLoop loop = components.threads.node();
     if (!components.config.witness()) {
       loop.execute(components.feeds::reconcileEndpointsWithReplicationState);
-      components.clears.determineCommitIndexAtStartup();
+      components.startup.start(components.clears::forgetDeletedRecords);
       loop.scheduleRepeating(FEED_REOPEN_INTERVAL, components.feeds::retryFailedOpens);
     }
     Duration activeInterval = components.tuning.memberStatusInterval().dividedBy(2);
@@ -332,7 +332,7 @@ public final class NodeEventDispatcher {
     if (now.quorum() || components.config.witness() || components.maintenanceMode.isEnabled()) {
       components.restorer.reset();
     } else if (!closing) {
-      components.restorer.tick(vip.holdsVip(), components.clears.canDetectReplayedClearCommands());
+      components.restorer.tick(vip.holdsVip(), components.startup.isCaughtUp());
     }
   }
 
