@@ -8,6 +8,9 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.admin.BackupFile;
+import io.ssyncd.node.base.DataDirectory;
+import io.ssyncd.node.base.MaintenanceModeFlag;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.diff.TableDiff;
 import io.ssyncd.node.diff.TableDiffs;
@@ -16,7 +19,8 @@ import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.lifecycle.NodeComponents;
-import io.ssyncd.node.lifecycle.NodeLifecycle;
+import io.ssyncd.node.lifecycle.NodeShutdown;
+import io.ssyncd.node.reporting.Reporting;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.VipWatch;
@@ -44,10 +48,13 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiConsumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * One cluster member. It combines the replicated state, the Raft log, and the sources and sinks for
@@ -62,6 +69,8 @@ import org.jspecify.annotations.Nullable;
  * thread, for example with {@code thenApplyAsync}.
  */
 public final class SyncNode implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
+
   private final MemberRuntime runtime;
   private final NodeConfig config;
   private final NodeTuning tuning;
@@ -71,9 +80,17 @@ public final class SyncNode implements AutoCloseable {
   private final VipWatch.HostNetworkState host;
   private final ClusterServiceRegistry services;
   private final SessionTable table;
-  private final NodeLifecycle lifecycle;
+  private final CompletableFuture<String> haltReason = new CompletableFuture<>();
+  private final AtomicBoolean startCalled = new AtomicBoolean();
+  private final AtomicBoolean closeCalled = new AtomicBoolean();
   private final List<NodeChange.Listener> listeners = new CopyOnWriteArrayList<>();
   private final List<StatusPart> statusParts = new CopyOnWriteArrayList<>();
+
+  /**
+   * Null before the start and after a failed one. It stays set after {@link #close}, so that the
+   * last status can still be read.
+   */
+  private volatile @Nullable NodeComponents components;
 
   /**
    * Creates a member without starting it.
@@ -126,7 +143,6 @@ public final class SyncNode implements AutoCloseable {
         new SessionTable(this.services.servicesByCode(), runtime.hostClock()::clusterTimeMillis);
     this.tuning = tuning;
     this.host = host;
-    this.lifecycle = new NodeLifecycle(runtime, config);
   }
 
   /**
@@ -148,13 +164,39 @@ public final class SyncNode implements AutoCloseable {
    *     cluster rejects this member
    */
   public void start() throws LogRefusedException {
-    NodeComponents.NodeExtensions observers =
-        new NodeComponents.NodeExtensions(listeners, statusParts);
-    lifecycle.start(
-        directory ->
-            new NodeComponents(
-                runtime, config, tuning, raft, table, services, endpoints, host, directory,
-                observers));
+    if (!startCalled.compareAndSet(false, true)) {
+      throw new IllegalStateException("This SyncNode has already been started.");
+    }
+    List<EndpointFactory> factories = endpoints;
+    MemberContext context = openContext(factories);
+    NodeComponents created =
+        new NodeComponents(
+            context,
+            services,
+            factories,
+            host,
+            new Reporting.Extensions(listeners, statusParts),
+            haltReason::complete);
+    components = created;
+    try {
+      created.startRaftLog();
+    } catch (LogRefusedException | RuntimeException e) {
+      components = null;
+      new NodeShutdown(created).closeComponents();
+      throw e;
+    }
+    created.openEndpointsAndStartPeriodicTasks();
+  }
+
+  private MemberContext openContext(List<EndpointFactory> factories) throws LogRefusedException {
+    boolean alone = config.log().pairing().filter(LogConfig.Pairing::alone).isPresent();
+    DataDirectory directory =
+        DataDirectory.open(config.dataDirectory(), cluster(), config.name(), alone);
+    factories.forEach(EndpointFactory::prepareToOpen);
+    MaintenanceModeFlag maintenanceMode = new MaintenanceModeFlag(config.dataDirectory());
+    MemberContext.Threads threads = MemberContext.Threads.of(runtime, config.name());
+    return new MemberContext(
+        runtime, config, tuning, raft, table, directory, maintenanceMode, threads);
   }
 
   /**
@@ -195,7 +237,7 @@ public final class SyncNode implements AutoCloseable {
 
   /** Returns this member's current status. Never blocks. */
   public NodeStatus status() {
-    return requireStartedComponents().status.currentStatus();
+    return started().reporting.status.currentStatus();
   }
 
   /**
@@ -203,9 +245,9 @@ public final class SyncNode implements AutoCloseable {
    * zero. A stall of many seconds means that the process should be restarted. Never blocks.
    */
   public Duration stalled() {
-    Duration node = requireStartedComponents().dispatcher.timeSinceLastTick();
-    Duration log = raft.stalled();
-    return node.compareTo(log) > 0 ? node : log;
+    Duration node = started().dispatcher.timeSinceLastTick();
+    Duration raftLog = raft.stalled();
+    return node.compareTo(raftLog) > 0 ? node : raftLog;
   }
 
   /**
@@ -214,7 +256,7 @@ public final class SyncNode implements AutoCloseable {
    * sync). Never blocks.
    */
   public FollowedSinks followed() {
-    return requireStartedComponents().standbySync.standbySyncStatus();
+    return started().replication.standbySync.standbySyncStatus();
   }
 
   /**
@@ -268,7 +310,7 @@ public final class SyncNode implements AutoCloseable {
    * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
    */
   public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
-    NodeComponents currentParts = requireStartedComponents();
+    NodeComponents currentParts = started();
     endpoints = List.copyOf(kinds);
     configured = next.feeds();
     currentParts.reconfigure(next, endpoints, shouldReopen);
@@ -294,7 +336,7 @@ public final class SyncNode implements AutoCloseable {
    * @return the report; the future fails only on an internal error
    */
   public CompletableFuture<WriteReport> write(WriteRequest request) {
-    return requireStartedComponents().writes.write(request);
+    return started().commands.writes.write(request);
   }
 
   /**
@@ -305,7 +347,7 @@ public final class SyncNode implements AutoCloseable {
    *     invalid, or with {@link UnknownFarmException} if it stops or clears an unknown farm.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    return requireStartedComponents().operatorCommands.execute(operation);
+    return started().commands.execute(operation);
   }
 
   /**
@@ -319,7 +361,7 @@ public final class SyncNode implements AutoCloseable {
    *     cleared.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    return requireStartedComponents().operatorCommands.clear(kind, scope);
+    return started().commands.clear(kind, scope);
   }
 
   /**
@@ -335,7 +377,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public PurgeReport purge(Predicate<SessionRecord> recordFilter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return requireStartedComponents().purges.purge(recordFilter, dryRun);
+    return started().commands.purges.purge(recordFilter, dryRun);
   }
 
   /**
@@ -343,12 +385,12 @@ public final class SyncNode implements AutoCloseable {
    * they are committed. Returns normally if the proxy or the quorum is unreachable.
    */
   public void commitLocalOverrides() throws InterruptedException {
-    requireStartedComponents().overrides.commitLocalChanges();
+    started().commands.overrides.commitLocalChanges();
   }
 
   /** Returns this member's endpoint for a kind of overrides, if it is open. Do not close it. */
   public Optional<Endpoint> overrideEndpoint(Kind kind) {
-    return requireStartedComponents().overrides.endpoint(kind);
+    return started().commands.overrides.endpoint(kind);
   }
 
   /**
@@ -361,7 +403,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return requireStartedComponents().overrides.reset(filter, dryRun);
+    return started().commands.overrides.reset(filter, dryRun);
   }
 
   /**
@@ -375,7 +417,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public SavedTable save(OutputStream to)
       throws IOException, LogUnavailableException, InterruptedException {
-    return requireStartedComponents().snapshots.save(to, key -> false).orElseThrow();
+    return started().commands.snapshots.save(to, key -> false).orElseThrow();
   }
 
   /**
@@ -386,7 +428,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {
-    return requireStartedComponents().snapshots.save(to, withheld);
+    return started().commands.snapshots.save(to, withheld);
   }
 
   /**
@@ -398,7 +440,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public Optional<SavedTable> saveLocalReplica(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException {
-    return requireStartedComponents().snapshots.saveLocalReplica(to, withheld);
+    return started().commands.snapshots.saveLocalReplica(to, withheld);
   }
 
   /**
@@ -419,7 +461,7 @@ public final class SyncNode implements AutoCloseable {
   /** Like {@link #restore(InputStream, boolean)}, but also restores the given override kinds. */
   public RestoreReport restore(InputStream from, boolean otherCluster, Set<Kind> includedOverrides)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
-    return requireStartedComponents().snapshots.restore(from, otherCluster, includedOverrides);
+    return started().commands.snapshots.restore(from, otherCluster, includedOverrides);
   }
 
   /**
@@ -429,7 +471,7 @@ public final class SyncNode implements AutoCloseable {
    * @return whether an unfinished restore existed
    */
   public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
-    return requireStartedComponents().snapshots.abandonUnfinishedRestoreIfAny();
+    return started().commands.snapshots.abandonUnfinishedRestoreIfAny();
   }
 
   /**
@@ -439,7 +481,7 @@ public final class SyncNode implements AutoCloseable {
    *     LogUnavailableException}
    */
   public CompletableFuture<DigestReport> compareDigests() {
-    return requireStartedComponents().digests.compareMemberDigests();
+    return started().cluster.digests.compareMemberDigests();
   }
 
   /**
@@ -451,7 +493,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public TableDiff diff(String first, String second, int maxRecords)
       throws LogUnavailableException, InterruptedException {
-    return requireStartedComponents().diffs.compare(first, second, maxRecords);
+    return started().commands.diffs.compare(first, second, maxRecords);
   }
 
   /**
@@ -463,7 +505,7 @@ public final class SyncNode implements AutoCloseable {
    *     names the leader
    */
   public CompletableFuture<RecordImport> beginImport(String name) {
-    return requireStartedComponents().imports.beginImportIfLeader(name);
+    return started().commands.beginImportIfLeader(name);
   }
 
   /**
@@ -478,7 +520,7 @@ public final class SyncNode implements AutoCloseable {
       throws LogUnavailableException, InterruptedException {
     List<SessionKey> held =
         find(keyFilter, Histories.MAX_RECORDS).stream().map(SessionRecord::key).toList();
-    return requireStartedComponents().histories.read(keyFilter, held, maxChanges);
+    return started().commands.histories.read(keyFilter, held, maxChanges);
   }
 
   /**
@@ -486,7 +528,8 @@ public final class SyncNode implements AutoCloseable {
    * also receives the name of the balancer that counted each one.
    */
   public void visitSummedCounters(BiConsumer<String, SessionRecord> visitor) {
-    requireStartedComponents()
+    started()
+        .replication
         .feeds
         .visitCounters(
             (member, entry) -> visitor.accept(member == null ? config.name() : member, entry));
@@ -497,7 +540,7 @@ public final class SyncNode implements AutoCloseable {
    * mode and faults of the local proxy count. Never blocks.
    */
   public Optional<String> findReasonToWithdraw() {
-    return requireStartedComponents().findReasonToWithdraw();
+    return started().health.findReasonToWithdraw();
   }
 
   /** Returns up to {@code maxRecords} replicated records whose keys match the filter. */
@@ -518,12 +561,12 @@ public final class SyncNode implements AutoCloseable {
    * ssyncd version and its uptime. Never blocks.
    */
   public List<NodeStatus.MemberDetails> memberDetails() {
-    return requireStartedComponents().members.listMemberDetails();
+    return started().cluster.members.listMemberDetails();
   }
 
   /** Returns the recent leader changes that this member observed, newest first. Never blocks. */
   public List<LeaderChange> leaderChanges() {
-    return requireStartedComponents().leaders.newestFirst();
+    return started().reporting.leaders.newestFirst();
   }
 
   /** Returns the number of record changes applied since the daemon started. Never blocks. */
@@ -536,7 +579,7 @@ public final class SyncNode implements AutoCloseable {
    * as secret if this host does not know its service's session type. Never blocks.
    */
   public boolean isSecret(SessionKey key) {
-    return requireStartedComponents().feeds.mayContainSecret(key);
+    return started().replication.feeds.mayContainSecret(key);
   }
 
   /**
@@ -553,7 +596,7 @@ public final class SyncNode implements AutoCloseable {
    * cluster uses a stable ID.
    */
   public HostRecords known() {
-    return requireStartedComponents().feeds;
+    return started().replication.feeds;
   }
 
   /**
@@ -566,7 +609,7 @@ public final class SyncNode implements AutoCloseable {
    *     eligible.
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
-    return requireStartedComponents().plannedHandovers.transferTo(member);
+    return started().leadership.plannedHandovers.transferTo(member);
   }
 
   /**
@@ -577,9 +620,9 @@ public final class SyncNode implements AutoCloseable {
    * @param member the successor; null selects the best other member
    */
   public LeadershipTransferDecision checkLeadershipTransfer(@Nullable String member) {
-    NodeComponents components = requireStartedComponents();
-    return components.plannedHandovers.check(
-        member, components.feeds.hasRecentClientTraffic(), /* retry= */ false);
+    NodeComponents parts = started();
+    return parts.leadership.plannedHandovers.check(
+        member, parts.replication.feeds.hasRecentClientTraffic(), /* retry= */ false);
   }
 
   /**
@@ -587,7 +630,7 @@ public final class SyncNode implements AutoCloseable {
    * type is internal to the daemon and may change; other programs use {@link #transfer}.
    */
   public VerifiedHandovers verifiedHandovers() {
-    return requireStartedComponents().verifiedHandovers;
+    return started().leadership.verifiedHandovers;
   }
 
   /**
@@ -596,7 +639,7 @@ public final class SyncNode implements AutoCloseable {
    * would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
-    return Optional.ofNullable(requireStartedComponents().leadership.lastDecision().betterLeader());
+    return Optional.ofNullable(started().leadership.controller.lastDecision().betterLeader());
   }
 
   /**
@@ -604,7 +647,7 @@ public final class SyncNode implements AutoCloseable {
    * blocks.
    */
   public boolean isOutOfService() {
-    return requireStartedComponents().maintenanceMode.isEnabled();
+    return started().context.maintenanceMode().isEnabled();
   }
 
   /**
@@ -617,18 +660,18 @@ public final class SyncNode implements AutoCloseable {
    * @throws IOException if the mode could not be saved; the mode is then unchanged
    */
   public void takeOutOfService(boolean out) throws IOException {
-    requireStartedComponents().setMaintenanceMode(out);
+    started().setMaintenanceMode(out);
   }
 
   /** Adds a member to the cluster, or changes its address; see {@link ReplicatedLog#addMember}. */
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
-    NodeComponents unused = requireStartedComponents();
+    NodeComponents unused = started();
     return raft.addMember(name, address);
   }
 
   /** Removes a member from the cluster; see {@link ReplicatedLog#removeMember}. */
   public CompletableFuture<Void> removeMember(String name, boolean force) {
-    NodeComponents unused = requireStartedComponents();
+    NodeComponents unused = started();
     return raft.removeMember(name, force);
   }
 
@@ -637,7 +680,7 @@ public final class SyncNode implements AutoCloseable {
    * future instead of polling this method, because each one stays in memory until then.
    */
   public CompletableFuture<String> halted() {
-    return lifecycle.whenHalted();
+    return haltReason.copy();
   }
 
   /**
@@ -646,11 +689,19 @@ public final class SyncNode implements AutoCloseable {
    */
   @Override
   public void close() {
-    lifecycle.close();
+    NodeComponents current = components;
+    if (closeCalled.compareAndSet(false, true) && current != null) {
+      new NodeShutdown(current).run();
+      log.info("Member {} has stopped.", config.name());
+    }
   }
 
-  private NodeComponents requireStartedComponents() {
-    return lifecycle.requireStarted();
+  private NodeComponents started() {
+    NodeComponents current = components;
+    if (current == null) {
+      throw new IllegalStateException("This SyncNode has not been started.");
+    }
+    return current;
   }
 
   /**
@@ -661,11 +712,11 @@ public final class SyncNode implements AutoCloseable {
    * could be an old one.
    */
   boolean hasCaughtUpWithLogSinceStartup() {
-    return requireStartedComponents().startup.isCaughtUp();
+    return started().cluster.startup.isCaughtUp();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */
   IngestCounters ingestCounters() {
-    return requireStartedComponents().leaderTerms.ingestCounters();
+    return started().replication.leaderTerms.ingestCounters();
   }
 }

@@ -5,7 +5,9 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.StartupBarrier;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.runtime.NodeLoop;
@@ -66,11 +68,11 @@ public final class LocalClearCommandExecutor implements TableListener {
   private final Map<Feed, Warning> diskFailures = new ConcurrentHashMap<>();
 
   public LocalClearCommandExecutor(
-      StartupBarrier startup, LocalFeedRegistry feeds, NodeLoop loop, TableView table) {
-    this.startup = startup;
+      MemberContext context, Cluster cluster, LocalFeedRegistry feeds, TableView table) {
+    this.startup = cluster.startup;
     this.table = table;
     this.feeds = feeds;
-    this.loop = loop;
+    this.loop = context.loop();
   }
 
   /** Returns the number of records that the latest clear command removed from each local table. */

@@ -6,9 +6,10 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.PurgeReport;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -78,23 +79,19 @@ public final class PurgeCoordinator {
    * @param compactor removes purged records from this member's Raft files, and reports its progress
    */
   public PurgeCoordinator(
-      MemberRuntime runtime,
-      NodeConfig config,
-      ReplicatedLog raft,
-      SessionTable table,
-      Proposer proposer,
-      ClusterMemberView members,
+      MemberContext context,
+      Cluster cluster,
       PostPurgeLogCompactor compactor,
       LocalFeedRegistry feeds) {
-    this.runtime = runtime;
+    this.runtime = context.runtime();
     this.feeds = feeds;
-    this.self = config.name();
-    this.audience = config.log().audience();
-    this.raft = raft;
-    this.table = table;
-    this.members = members;
+    this.self = context.name();
+    this.audience = context.config().log().audience();
+    this.raft = context.raft();
+    this.table = context.table();
+    this.members = cluster.members;
     this.compactor = compactor;
-    this.proposer = proposer;
+    this.proposer = cluster.proposer;
   }
 
   public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)

@@ -16,7 +16,9 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.RestoreRefusedException;
 import io.ssyncd.node.RestoreReport;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.ingest.CapacityLimit;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -77,20 +79,14 @@ public final class ReplicatedStateBackupAndRestore {
   private final AtomicBoolean busy = new AtomicBoolean();
 
   public ReplicatedStateBackupAndRestore(
-      MemberRuntime runtime,
-      NodeConfig config,
-      RecordLimiter limits,
-      SessionTable table,
-      Proposer proposer,
-      ReplicatedLog raft,
-      Map<Integer, ClusterService> services) {
-    this.runtime = runtime;
-    this.config = config;
+      MemberContext context, Cluster cluster, RecordLimiter limits) {
+    this.runtime = context.runtime();
+    this.config = context.config();
     this.limits = limits;
-    this.table = table;
-    this.proposer = proposer;
-    this.raft = raft;
-    this.services = services;
+    this.table = context.table();
+    this.proposer = cluster.proposer;
+    this.raft = context.raft();
+    this.services = cluster.services.servicesByCode();
   }
 
   /**

@@ -12,9 +12,11 @@ import io.ssyncd.node.WriteReport.Result;
 import io.ssyncd.node.WriteRequest;
 import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.FeedWriter;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -72,29 +74,26 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
    *     all records that a new leader would restore.
    */
   public WriteCommandExecutor(
-      MemberRuntime runtime,
-      NodeConfig config,
-      Proposer proposer,
-      ReplicatedLog raft,
-      TableView table,
-      LastKnownReplica lastKnown,
+      MemberContext context,
+      Cluster cluster,
       LongSupplier leaderClockAheadMs,
       LocalFeedRegistry feeds,
-      ReplicaFreshness freshness,
       Supplier<@Nullable LeaderTerm> leaderTerms,
       Runnable onLastKnownWritten) {
-    this.runtime = runtime;
-    this.tasks = new TaskQueue(runtime, "this member", "ssyncd-operator");
-    this.config = config;
-    this.proposer = proposer;
-    this.raft = raft;
-    this.replicatedView = new ClockAdjustedTableView(runtime, table, leaderClockAheadMs);
+    this.runtime = context.runtime();
+    this.tasks = new TaskQueue(context.runtime(), "this member", "ssyncd-operator");
+    this.config = context.config();
+    this.proposer = cluster.proposer;
+    this.raft = context.raft();
+    this.replicatedView =
+        new ClockAdjustedTableView(context.runtime(), context.table(), leaderClockAheadMs);
     // Sinks keep the view after a write, so it must follow the switch to the replicated state.
     this.lastKnownView =
-        ClockAdjustedTableView.ofLastKnown(runtime, lastKnown::current, leaderClockAheadMs);
-    this.lastKnown = lastKnown;
+        ClockAdjustedTableView.ofLastKnown(
+            context.runtime(), cluster.lastKnown::current, leaderClockAheadMs);
+    this.lastKnown = cluster.lastKnown;
     this.feeds = feeds;
-    this.freshness = freshness;
+    this.freshness = cluster.freshness;
     this.leaderTerms = leaderTerms;
     this.onLastKnownWritten = onLastKnownWritten;
   }

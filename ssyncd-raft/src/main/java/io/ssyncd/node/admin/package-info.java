@@ -1,6 +1,10 @@
 /**
- * Implements operator requests: writes, commands, clears, purges, snapshots and imports. Internal
- * API. Start with {@link OperatorCommandExecutor}.
+ * The part of a member that runs operators' commands. Internal API. {@link OperatorCommands} owns
+ * writes, clears, purges, snapshots, imports, comparisons and histories. It uses the cluster and
+ * replication parts.
+ *
+ * <p>A command runs on its caller's thread, except that writes run on {@code ssyncd-operator},
+ * comparisons respond on {@code ssyncd-diff-NAME}, and imports start on the node thread.
  *
  * <h2>Snapshot restore</h2>
  *

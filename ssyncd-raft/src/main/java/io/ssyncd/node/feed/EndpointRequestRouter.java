@@ -3,6 +3,7 @@ package io.ssyncd.node.feed;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
@@ -26,9 +27,9 @@ public final class EndpointRequestRouter {
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
 
-  public EndpointRequestRouter(String self, ReplicatedLog raft, LocalFeedRegistry feeds) {
-    this.self = self;
-    this.raft = raft;
+  public EndpointRequestRouter(MemberContext context, LocalFeedRegistry feeds) {
+    this.self = context.name();
+    this.raft = context.raft();
     this.feeds = feeds;
   }
 

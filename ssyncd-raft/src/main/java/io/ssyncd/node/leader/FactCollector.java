@@ -8,18 +8,16 @@ import io.ssyncd.log.Role;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.MaintenanceModeFlag;
-import io.ssyncd.node.base.ReplicaFreshness;
+import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.runtime.MemberRuntime;
-import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.vip.VipWatch;
@@ -27,7 +25,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -38,28 +35,17 @@ import org.jspecify.annotations.Nullable;
  * they also work while that thread is stalled.
  */
 public final class FactCollector {
-  /**
-   * @param caughtUp whether this member has applied the committed log once since its start
-   * @param readiness this host's readiness, without cluster-wide problems
-   */
-  public record Sources(
-      ReplicatedLog raft,
-      ClusterMemberView members,
-      ClusterServiceRegistry services,
-      LeaderPromotion promotion,
-      LocalVipMonitor vipMonitor,
-      TrackFileUpdater track,
-      LocalReplicaRestorer restorer,
-      LocalFeedRegistry feeds,
-      LastKnownReplica replica,
-      ReplicaFreshness freshness,
-      MaintenanceModeFlag maintenanceMode,
-      BooleanSupplier caughtUp,
-      Supplier<MemberReadiness> readiness) {}
 
   private final MemberRuntime runtime;
   private final PolicySettings settings;
-  private final Sources sources;
+  private final ReplicatedLog raft;
+  private final MaintenanceModeFlag maintenanceMode;
+  private final Cluster cluster;
+  private final LeaderPromotion leader;
+  private final LocalFeedRegistry feeds;
+  private final LocalReplicaRestorer restorer;
+  private final TrackFileUpdater track;
+  private final Supplier<MemberReadiness> localReadiness;
   private final long startNanos;
   private volatile Facts.Local local =
       new Facts.Local(
@@ -89,11 +75,29 @@ public final class FactCollector {
   private @Nullable Long ingestingSince;
   private @Nullable CompletableFuture<Void> initialChangesCommitted;
 
-  public FactCollector(MemberRuntime runtime, PolicySettings settings, Sources sources) {
-    this.runtime = runtime;
+  /**
+   * @param localReadiness this host's readiness, without cluster-wide problems
+   */
+  public FactCollector(
+      MemberContext context,
+      Cluster cluster,
+      PolicySettings settings,
+      LeaderPromotion leader,
+      LocalFeedRegistry feeds,
+      LocalReplicaRestorer restorer,
+      TrackFileUpdater track,
+      Supplier<MemberReadiness> localReadiness) {
+    this.runtime = context.runtime();
     this.startNanos = runtime.nanoTime();
+    this.raft = context.raft();
+    this.maintenanceMode = context.maintenanceMode();
+    this.cluster = cluster;
     this.settings = settings;
-    this.sources = sources;
+    this.leader = leader;
+    this.feeds = feeds;
+    this.restorer = restorer;
+    this.track = track;
+    this.localReadiness = localReadiness;
   }
 
   /** Returns the time on the policy's clock. */
@@ -117,39 +121,38 @@ public final class FactCollector {
     }
     long elected = toPolicyTime(promotion.electedNanos());
     if (promotion.state() == NodeState.ELECTED) {
-      slowDiskDelayMillis =
-          Math.min(now() - elected, sources.raft().slowDiskAllowance().toMillis());
+      slowDiskDelayMillis = Math.min(now() - elected, raft.slowDiskAllowance().toMillis());
     }
     return elected + slowDiskDelayMillis;
   }
 
   void refreshLocalFacts(boolean stopping) {
-    LogStatus status = sources.raft().status();
-    LeaderPromotion.Snapshot promotion = sources.promotion().snapshot();
+    LogStatus status = raft.status();
+    LeaderPromotion.Snapshot promotion = leader.snapshot();
     boolean leads = status.role() == Role.LEADER;
     if (ledAtLastRefresh && !leads) {
-      pollAfterStepDown = sources.vipMonitor().pollNow();
+      pollAfterStepDown = cluster.vipMonitor.pollNow();
     }
     ledAtLastRefresh = leads;
     if (promotion.allRecordsRestored()) {
-      sources.restorer().setRestored(true);
+      restorer.setRestored(true);
     } else if (status.quorum() && status.leader() != null && !leads) {
-      sources.restorer().setRestored(false);
+      restorer.setRestored(false);
     }
     local =
         new Facts.Local(
             promotion.state(),
             promotionStart(promotion),
             promotion.allRecordsRestored(),
-            sources.restorer().isRestored(),
-            sources.restorer().hasWriteEnded(),
-            sources.feeds().describeRecordsThatFailedToRestore(),
+            restorer.isRestored(),
+            restorer.hasWriteEnded(),
+            feeds.describeRecordsThatFailedToRestore(),
             areInitialChangesCommitted(promotion.state()),
-            sources.readiness().get(),
+            localReadiness.get(),
             hasRecords(),
-            sources.caughtUp().getAsBoolean(),
-            sources.freshness().wasNeverUpToDate(),
-            sources.maintenanceMode().isEnabled(),
+            cluster.startup.isCaughtUp(),
+            cluster.freshness.wasNeverUpToDate(),
+            maintenanceMode.isEnabled(),
             stopping);
   }
 
@@ -160,14 +163,14 @@ public final class FactCollector {
 
   /** After a power failure, the records of a used data directory can be in its unread log only. */
   private boolean hasRecords() {
-    return !sources.replica().current().counts().isEmpty()
-        || (sources.raft().replicaState() == ReplicaState.INCOMPLETE
-            && !sources.freshness().wasNeverUpToDate());
+    return !cluster.lastKnown.current().counts().isEmpty()
+        || (raft.replicaState() == ReplicaState.INCOMPLETE
+            && !cluster.freshness.wasNeverUpToDate());
   }
 
   /** The proxies and the kernel get the settle time to report the records that they hold. */
   private boolean areInitialChangesCommitted(NodeState stage) {
-    LeaderFeeds leading = sources.promotion().leaderFeedsOfCurrentTerm();
+    LeaderFeeds leading = leader.leaderFeedsOfCurrentTerm();
     if (stage != NodeState.INGESTING || leading == null) {
       ingestingSince = null;
       initialChangesCommitted = null;
@@ -188,11 +191,11 @@ public final class FactCollector {
    * to share a finding with which this leader still serves, because a handover would gain nothing.
    */
   private MemberReadiness readinessAsSuccessor(MemberInfo peer) {
-    Readiness finding = sources.vipMonitor().readinessOfKeepalivedConfig();
+    Readiness finding = cluster.vipMonitor.readinessOfKeepalivedConfig();
     MemberStatusMessage message = peer.statusMessage();
     MemberReadiness reported = peer.readiness();
     if (finding.impact() != Readiness.Impact.STATE_LOST
-        || sources.raft().status().role() != Role.LEADER
+        || raft.status().role() != Role.LEADER
         || message == null
         || message.keepalived().summary() != null
         || peer.holdsVip()) {
@@ -205,19 +208,19 @@ public final class FactCollector {
   /** Returns facts in which a member that applies the log late counts as catching up. */
   Facts collectForPlannedHandover() {
     return collect(
-        Facts.Transfer.SUCCEEDED, false, sources.members()::readinessIncludingReplicationLag);
+        Facts.Transfer.SUCCEEDED, false, cluster.members::readinessIncludingReplicationLag);
   }
 
   private Facts collect(
       Facts.Transfer transfer, boolean stalled, Function<MemberInfo, MemberReadiness> readiness) {
-    LogStatus status = sources.raft().status();
+    LogStatus status = raft.status();
     boolean leads = status.role() == Role.LEADER;
     // This must be read before the location, because the poll runs on another thread.
     boolean vipOutdated = !pollAfterStepDown.isDone();
-    LocalVipMonitor monitor = sources.vipMonitor();
+    LocalVipMonitor monitor = cluster.vipMonitor;
     VipWatch vip = monitor.vipWatch();
     List<Facts.Peer> peers =
-        sources.members().listMembers().stream()
+        cluster.members.listMembers().stream()
             .filter(known -> !known.name().equals(settings.self()))
             .map(known -> describe(known, readiness.apply(known)))
             .toList();
@@ -227,7 +230,7 @@ public final class FactCollector {
             status.leader(),
             status.term(),
             status.quorum(),
-            leads && sources.raft().wasElectedByFailover()),
+            leads && raft.wasElectedByFailover()),
         local,
         new Facts.Vip(
             vip.holdsVip(),
@@ -235,8 +238,8 @@ public final class FactCollector {
             vipOutdated,
             monitor.isKeepalivedUnexpectedlyStopped(),
             monitor.hasVrrpFaultUnrelatedToTrackFile(),
-            sources.track().isGuarded(),
-            sources.track().isLeftToGuard()),
+            track.isGuarded(),
+            track.isLeftToGuard()),
         peers,
         transfer,
         stalled);
@@ -259,9 +262,9 @@ public final class FactCollector {
         known.holdsVip(),
         message != null && message.servedWithoutQuorum(),
         message != null && message.hasRecords(),
-        sources.members().wasRecentlyLeader(known.name()),
-        message != null && sources.members().isLaggingBehindLog(message),
-        sources.services().totalReplicationLagOf(known.name()),
+        cluster.members.wasRecentlyLeader(known.name()),
+        message != null && cluster.members.isLaggingBehindLog(message),
+        cluster.services.totalReplicationLagOf(known.name()),
         message == null ? 0 : message.appliedIndex());
   }
 }

@@ -1,17 +1,19 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,22 +31,17 @@ public final class HandoverPreparation {
   private final String self;
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
-  private final Supplier<CompletableFuture<Void>> whenQueuedChangesCommitted;
+  private final NodeLoop loop;
+  private final LeaderPromotion promotion;
 
-  /**
-   * @param whenQueuedChangesCommitted may be called on any thread
-   */
   public HandoverPreparation(
-      MemberRuntime runtime,
-      String self,
-      ReplicatedLog raft,
-      LocalFeedRegistry feeds,
-      Supplier<CompletableFuture<Void>> whenQueuedChangesCommitted) {
-    this.runtime = runtime;
-    this.self = self;
-    this.raft = raft;
+      MemberContext context, LocalFeedRegistry feeds, LeaderPromotion promotion) {
+    this.runtime = context.runtime();
+    this.self = context.name();
+    this.raft = context.raft();
     this.feeds = feeds;
-    this.whenQueuedChangesCommitted = whenQueuedChangesCommitted;
+    this.loop = context.loop();
+    this.promotion = promotion;
   }
 
   /** Handles {@link MemberRequest#PREPARE_HANDOVER}. */
@@ -85,7 +82,7 @@ public final class HandoverPreparation {
         for (ClusterAwareEndpoint endpoint : endpoints) {
           complete &= endpoint.queuePendingChanges();
         }
-        runtime.await(whenQueuedChangesCommitted.get(), TIMEOUT);
+        runtime.await(whenQueuedChangesCommitted(), TIMEOUT);
       }
       done.complete(null);
     } catch (IOException
@@ -95,6 +92,18 @@ public final class HandoverPreparation {
         | RuntimeException e) {
       done.completeExceptionally(e);
     }
+  }
+
+  private CompletableFuture<Void> whenQueuedChangesCommitted() {
+    return CompletableFuture.completedFuture(promotion)
+        .thenComposeAsync(
+            current -> {
+              LeaderFeeds leading = current.leaderFeedsOfCurrentTerm();
+              return leading == null
+                  ? CompletableFuture.completedFuture(null)
+                  : leading.whenPendingChangesCommitted();
+            },
+            loop);
   }
 
   private CompletableFuture<Void> withTimeout(CompletableFuture<?> preparation) {

@@ -8,8 +8,9 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.LeaderTerm;
-import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
@@ -66,6 +67,8 @@ public final class LeaderPromotion {
   private final LeaderTermComponentFactory factory;
   private final Runnable onChange;
   private final Backoff restartBackoff;
+
+  /** True on a witness and in maintenance mode. */
   private final BooleanSupplier mustNotLead;
 
   private volatile @Nullable LeaderTerm leaderTerm;
@@ -99,30 +102,24 @@ public final class LeaderPromotion {
       long epoch) {}
 
   /**
-   * @param mustNotLead whether this member must not lead, because it is a witness or in maintenance
-   *     mode
    * @param onChange called on the node thread when the state has changed
    */
   public LeaderPromotion(
-      MemberRuntime runtime,
-      NodeConfig config,
-      NodeTuning tuning,
-      NodeLoop loop,
-      Proposer proposer,
-      SessionTable table,
-      BooleanSupplier mustNotLead,
+      MemberContext context,
+      Cluster cluster,
       LeaderTermComponentFactory factory,
       Runnable onChange) {
-    this.runtime = runtime;
-    this.snapshot = new Snapshot(NodeState.FOLLOWER, runtime.now(), false, 0, false, 0);
-    this.config = config;
-    this.loop = loop;
-    this.proposer = proposer;
-    this.table = table;
+    this.runtime = context.runtime();
+    this.snapshot = new Snapshot(NodeState.FOLLOWER, context.runtime().now(), false, 0, false, 0);
+    this.config = context.config();
+    this.loop = context.loop();
+    this.proposer = cluster.proposer;
+    this.table = context.table();
     this.onChange = onChange;
-    this.mustNotLead = mustNotLead;
+    this.mustNotLead = context::mustNotServe;
     this.factory = factory;
-    this.restartBackoff = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
+    this.restartBackoff =
+        new Backoff(context.tuning().sinkRetry(), context.tuning().sinkRetryMax());
   }
 
   public Snapshot snapshot() {

@@ -2,11 +2,13 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.ClockChangeTimestampConverter;
 import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeed;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -45,38 +47,31 @@ public final class LeaderTermComponentFactory {
   private final IngestCounters ingested = new IngestCounters();
 
   /**
-   * @param loop the node thread
-   * @param ingestThread the thread that batches and proposes changes
    * @param clock tracks how far the timestamps of replicated kernel records are ahead of this
    *     host's clock
    */
   public LeaderTermComponentFactory(
-      MemberRuntime runtime,
-      NodeConfig config,
-      NodeTuning tuning,
-      NodeLoop loop,
-      NodeLoop ingestThread,
-      Proposer proposer,
-      SessionTable table,
+      MemberContext context,
+      Cluster cluster,
       RecordLimiter limits,
-      RollingUpgradeGate gate,
       LocalFeedRegistry feeds,
-      ClusterServiceRegistry services,
       LeaderClockOffset clock) {
-    this.runtime = runtime;
-    this.config = config;
-    this.tuning = tuning;
-    this.loop = loop;
-    this.ingestThread = ingestThread;
-    this.proposer = proposer;
-    this.table = table;
+    this.runtime = context.runtime();
+    this.config = context.config();
+    this.tuning = context.tuning();
+    this.loop = context.loop();
+    this.ingestThread = context.threads().ingest();
+    this.proposer = cluster.proposer;
+    this.table = context.table();
     this.limits = limits;
-    this.gate = gate;
+    this.gate = cluster.gate;
     this.feeds = feeds;
-    this.services = services;
+    this.services = cluster.services;
     this.clock = clock;
     this.proposals =
-        new ProposalQueue(ingestThread, ClockAdjustedTableView.createForLeader(runtime, table));
+        new ProposalQueue(
+            context.threads().ingest(),
+            ClockAdjustedTableView.createForLeader(context.runtime(), context.table()));
   }
 
   /** Returns the queue of active-active proposals, which serves all terms. */

@@ -4,6 +4,8 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.policy.Facts;
@@ -54,24 +56,25 @@ public final class LeadershipController {
   private @Nullable Warning servedAloneWarning;
 
   public LeadershipController(
-      MemberRuntime runtime,
+      MemberContext context,
+      Cluster cluster,
       PolicySettings settings,
       FactCollector collector,
-      ReplicatedLog raft,
-      ClusterServiceRegistry services,
       HandoverPreparation preparation,
       TrackFileUpdater trackFile) {
-    this.runtime = runtime;
+    this.runtime = context.runtime();
     this.settings = settings;
     this.policy = new LeadershipPolicy(settings);
     this.collector = collector;
-    this.raft = raft;
-    this.services = services;
+    this.raft = context.raft();
+    this.services = cluster.services;
     this.preparation = preparation;
     this.trackFile = trackFile;
-    raft.preferHeirs(
-        Comparator.comparing(
-            (LogMember member) -> collector.describe(member), policy.successorOrder()));
+    context
+        .raft()
+        .preferHeirs(
+            Comparator.comparing(
+                (LogMember member) -> collector.describe(member), policy.successorOrder()));
   }
 
   /**

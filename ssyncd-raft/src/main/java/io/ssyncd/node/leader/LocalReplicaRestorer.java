@@ -4,7 +4,7 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
-import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.policy.PolicySettings;
@@ -90,24 +90,20 @@ public final class LocalReplicaRestorer {
   }
 
   public LocalReplicaRestorer(
-      MemberRuntime runtime,
-      NodeConfig config,
-      NodeTuning tuning,
-      NodeLoop loop,
-      LocalFeedRegistry feeds,
-      ReplicaWriter writes) {
-    this.runtime = runtime;
-    NodeConfig.Promotion promotion = config.promotion();
+      MemberContext context, LocalFeedRegistry feeds, ReplicaWriter writes) {
+    this.runtime = context.runtime();
+    NodeConfig.Promotion promotion = context.config().promotion();
     this.deadlineNanos = promotion.deadline().toNanos();
     this.minOutageNanos =
-        TimeUnit.MILLISECONDS.toNanos(PolicySettings.of(config, tuning).minOutage());
+        TimeUnit.MILLISECONDS.toNanos(
+            PolicySettings.of(context.config(), context.tuning()).minOutage());
     this.hasStrictGate =
         promotion.gate() == NodeConfig.Gate.STRICT && promotion.trackFile().isPresent();
     this.writtenKinds = promotion.write();
-    this.loop = loop;
+    this.loop = context.loop();
     this.feeds = feeds;
     this.writes = writes;
-    this.retry = new Backoff(tuning.transferPause(), MAX_RETRY_DELAY);
+    this.retry = new Backoff(context.tuning().transferPause(), MAX_RETRY_DELAY);
   }
 
   /** Returns whether a write has ended or failed in this outage. */

@@ -2,10 +2,10 @@ package io.ssyncd.node.lifecycle;
 
 import io.ssyncd.log.Role;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.policy.LeadershipPolicy;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.TrackFile;
 import java.time.Duration;
@@ -36,36 +36,44 @@ public final class NodeShutdown {
 
   private static final Logger log = LoggerFactory.getLogger(NodeShutdown.class);
 
-  private final MemberRuntime runtime;
-  private final NodeComponents components;
+  private final MemberContext context;
+  private final NodeComponents parts;
   private final int failuresBeforeShutdown;
   private boolean hadQuorum;
 
-  public NodeShutdown(MemberRuntime runtime, NodeComponents components) {
-    this.runtime = runtime;
-    this.components = components;
-    this.failuresBeforeShutdown = components.leadership.failedTransferCount();
+  public NodeShutdown(NodeComponents parts) {
+    this.parts = parts;
+    this.context = parts.context;
+    this.failuresBeforeShutdown = parts.leadership.controller.failedTransferCount();
+  }
+
+  /** Blocks until the member has stopped. */
+  public void run() {
+    commitPendingChangesAndStopLeading();
+    handOverVip();
+    context.raft().close();
+    closeComponents();
   }
 
   /**
    * Stops reading local changes, waits briefly for the queued changes to commit, and then stops
    * acting as the leader.
    */
-  public void commitPendingChangesAndStopLeading() {
-    components.verifiedHandovers.close();
+  private void commitPendingChangesAndStopLeading() {
+    parts.leadership.verifiedHandovers.close();
     // The handover itself interrupts the quorum, so this must be read first.
-    hadQuorum = components.raft.status().quorum();
-    if (components.leadership.bestSuccessor() != null
-        || (hadQuorum && components.raft.status().role() != Role.LEADER)) {
-      runtime.join(components.handoverPreparation.prepareThisMember());
+    hadQuorum = context.raft().status().quorum();
+    if (parts.leadership.controller.bestSuccessor() != null
+        || (hadQuorum && context.raft().status().role() != Role.LEADER)) {
+      context.runtime().join(parts.leadership.preparation.prepareThisMember());
     }
     CompletableFuture<Void> committed = new CompletableFuture<>();
-    NodeLoop loop = components.threads.node();
+    NodeLoop loop = context.loop();
     loop.execute(
         () -> {
-          components.dispatcher.onShutdown();
-          components.promotion.stopIngest();
-          LeaderFeeds leading = components.promotion.leaderFeedsOfCurrentTerm();
+          parts.leadership.onShutdown();
+          parts.replication.promotion.stopIngest();
+          LeaderFeeds leading = parts.replication.promotion.leaderFeedsOfCurrentTerm();
           if (leading == null) {
             committed.complete(null);
           } else {
@@ -83,8 +91,8 @@ public final class NodeShutdown {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     loop.execute(
         () -> {
-          components.promotion.close();
-          components.leadership.tick();
+          parts.replication.promotion.close();
+          parts.leadership.controller.tick();
           ended.complete(null);
         });
     boolean unused = awaitSuccessWithin(ended, STEP_TIMEOUT);
@@ -93,11 +101,11 @@ public final class NodeShutdown {
   /**
    * Waits until the successor that the leadership policy chose has taken the VIP. Without the wait,
    * this host would lose the VIP as soon as this process exits, and keepalived could give the VIP
-   * to any member. Call after {@link #commitPendingChangesAndStopLeading}.
+   * to any member.
    */
-  public void handOverVip() {
-    LeadershipController leadership = components.leadership;
-    NodeConfig.Promotion promotion = components.config.promotion();
+  private void handOverVip() {
+    LeadershipController leadership = parts.leadership.controller;
+    NodeConfig.Promotion promotion = context.config().promotion();
     if (!promotion.drawsAddress()
         || !hadQuorum
         || !mayRetainVip()
@@ -117,9 +125,10 @@ public final class NodeShutdown {
     if (!ended || mayRetainVip()) {
       log.warn(
           "No other member has taken the VIP yet. This member stops anyway{}.",
-          components.track.isGuarded() ? ", and keepalived keeps the VIP on this host" : "");
+          parts.health.track.isGuarded() ? ", and keepalived keeps the VIP on this host" : "");
     } else if (!awaitCondition(
-        () -> components.merge.queues().stream().allMatch(q -> q.depth() == 0), STEP_TIMEOUT)) {
+        () -> parts.replication.merge.queues().stream().allMatch(q -> q.depth() == 0),
+        STEP_TIMEOUT)) {
       log.warn("Some sessions that were created during the handover have not reached the leader.");
     }
   }
@@ -136,48 +145,45 @@ public final class NodeShutdown {
             met.complete(null);
           }
         };
-    components.threads.vipPoller().scheduleRepeating(POLL, check);
+    context.threads().vipPoller().scheduleRepeating(POLL, check);
     return awaitSuccessWithin(met, timeout);
   }
 
   private boolean mayRetainVip() {
-    return components.track.value() >= TrackFile.DEGRADED
-        && components.vipMonitor.vipWatch().mayHoldVip();
+    return parts.health.track.value() >= TrackFile.DEGRADED
+        && parts.cluster.vipMonitor.vipWatch().mayHoldVip();
   }
 
   private boolean isLeader() {
-    return components.raft.status().role() == Role.LEADER;
+    return context.raft().status().role() == Role.LEADER;
   }
 
   /** Closes all components except the Raft log. */
   public void closeComponents() {
-    components.proposer.close();
-    components.writes.close();
-    components.diffs.close();
-    components.probeMonitor.close();
-    components.probes.close();
+    parts.cluster.proposer.close();
+    parts.commands.close();
+    parts.health.stopProbes();
     stopReplicatingFarmsAndKernelTables();
     closeTrackFileAndHeartbeatFile();
-    components.threads.close();
-    components.vipMonitor.close();
-    if (!components.threads.persistence().awaitTermination(STEP_TIMEOUT)) {
+    context.threads().close();
+    parts.cluster.vipMonitor.close();
+    if (!context.threads().persistence().awaitTermination(STEP_TIMEOUT)) {
       log.warn(
           "Releasing the data directory during shutdown although a write to it is still in"
               + " progress.");
     }
-    components.directory.close();
+    context.directory().close();
   }
 
   private void stopReplicatingFarmsAndKernelTables() {
     CompletableFuture<Void> closed = new CompletableFuture<>();
-    components
-        .threads
-        .node()
+    context
+        .loop()
         .execute(
             () -> {
-              components.promotion.close();
+              parts.replication.promotion.close();
               var unused =
-                  components.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
+                  parts.replication.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
             });
     if (!awaitSuccessWithin(closed, FEED_CLOSE_TIMEOUT)) {
       log.warn("Replication of some records did not stop cleanly during shutdown.");
@@ -191,12 +197,12 @@ public final class NodeShutdown {
    */
   private void closeTrackFileAndHeartbeatFile() {
     CompletableFuture<Void> fileReset = new CompletableFuture<>();
-    components
-        .threads
+    context
+        .threads()
         .trackFileWriter()
         .execute(
             () -> {
-              components.track.close();
+              parts.health.track.close();
               fileReset.complete(null);
             });
     if (!awaitSuccessWithin(fileReset, STEP_TIMEOUT)) {
@@ -208,7 +214,7 @@ public final class NodeShutdown {
 
   private boolean awaitSuccessWithin(CompletableFuture<Void> done, Duration timeout) {
     try {
-      runtime.await(done, timeout);
+      context.runtime().await(done, timeout);
       return true;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

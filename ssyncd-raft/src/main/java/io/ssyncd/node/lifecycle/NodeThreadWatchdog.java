@@ -1,5 +1,6 @@
 package io.ssyncd.node.lifecycle;
 
+import io.ssyncd.node.base.MemberContext;
 import java.time.Duration;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.slf4j.Logger;
@@ -26,31 +27,32 @@ final class NodeThreadWatchdog {
 
   private static final Logger log = LoggerFactory.getLogger(NodeThreadWatchdog.class);
 
-  private final NodeComponents components;
+  private final MemberContext context;
+  private final NodeComponents parts;
   private final long maxMissed;
   private final AtomicInteger missed = new AtomicInteger();
 
   /** Only the watchdog thread accesses this field. */
   private boolean stalled;
 
-  NodeThreadWatchdog(NodeComponents components) {
-    this.components = components;
-    Duration timeouts = components.config.log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
+  NodeThreadWatchdog(NodeComponents parts) {
+    this.parts = parts;
+    this.context = parts.context;
+    Duration timeouts = context.config().log().electionTimeout().multipliedBy(ELECTION_TIMEOUTS);
     this.maxMissed =
-        Math.max(
-            components.tuning.minStallTime().dividedBy(INTERVAL), timeouts.dividedBy(INTERVAL));
+        Math.max(context.tuning().minStallTime().dividedBy(INTERVAL), timeouts.dividedBy(INTERVAL));
   }
 
   void start() {
-    if (!components.config.witness()) {
-      components.threads.node().scheduleRepeating(INTERVAL, this::recordNodeThreadHeartbeat);
-      components.threads.vipPoller().scheduleRepeating(INTERVAL, this::checkForStall);
+    if (!context.config().witness()) {
+      context.loop().scheduleRepeating(INTERVAL, this::recordNodeThreadHeartbeat);
+      context.threads().vipPoller().scheduleRepeating(INTERVAL, this::checkForStall);
     }
   }
 
   private void recordNodeThreadHeartbeat() {
     missed.set(0);
-    components.track.beat();
+    parts.health.track.beat();
   }
 
   private void checkForStall() {
@@ -65,8 +67,8 @@ final class NodeThreadWatchdog {
       log.info("This member's main loop is running again.");
     }
     if (stalled) {
-      components.statusPublisher.publishStalledStatus();
-      components.leadership.tickWhileStalled();
+      parts.reporting.publisher.publishStalledStatus();
+      parts.leadership.controller.tickWhileStalled();
     }
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Wires up a member's components, drives their periodic work and shuts them down in order. Internal
- * API. Start with {@link NodeComponents}.
+ * Orders the work of a member's parts. Internal API. {@link NodeComponents} has the order of
+ * start-up, {@link NodeEventDispatcher} that of each event, and {@link NodeShutdown} that of
+ * shutdown.
  */
 @NullMarked
 package io.ssyncd.node.lifecycle;

@@ -8,8 +8,8 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.DigestReport;
-import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -60,25 +60,18 @@ public final class ReplicaConsistencyChecker {
   private boolean proposing;
 
   public ReplicaConsistencyChecker(
-      MemberRuntime runtime,
-      Proposer proposer,
-      SessionTable table,
-      ClusterMemberView members,
-      NodeLoop loop,
-      NodeTuning tuning,
-      NodeConfig config,
-      OutvotedFlag outvoted) {
-    this.runtime = runtime;
-    this.markedNanos = runtime.nanoTime();
-    this.audience = config.log().audience();
-    this.self = config.name();
+      MemberContext context, Proposer proposer, ClusterMemberView members, OutvotedFlag outvoted) {
+    this.runtime = context.runtime();
+    this.markedNanos = context.runtime().nanoTime();
+    this.audience = context.config().log().audience();
+    this.self = context.name();
     this.outvoted = outvoted;
     this.proposer = proposer;
-    this.table = table;
+    this.table = context.table();
     this.members = members;
-    this.loop = loop;
-    this.tuning = tuning;
-    this.interval = config.digestEvery();
+    this.loop = context.loop();
+    this.tuning = context.tuning();
+    this.interval = context.config().digestEvery();
   }
 
   /**

@@ -5,14 +5,15 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.LastKnownReplica;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.peer.ProposingEndpoint;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
@@ -58,22 +59,19 @@ public final class ProposalRouter implements ProposalChannel {
    * @param aheadMs converts this host's timestamps to those of the replicated state
    */
   public ProposalRouter(
-      MemberRuntime runtime,
-      String self,
-      ReplicatedLog raft,
-      SessionTable table,
-      LastKnownReplica lastKnown,
+      MemberContext context,
+      Cluster cluster,
       LongSupplier aheadMs,
-      BooleanSupplier caughtUp,
       LocalFeedRegistry feeds,
       ProposalQueue queue) {
-    this.self = self;
-    this.raft = raft;
-    this.table = table;
-    this.lastKnown = lastKnown;
-    this.localTimeState = ClockAdjustedTableView.ofLastKnown(runtime, lastKnown::current, aheadMs);
+    this.self = context.name();
+    this.raft = context.raft();
+    this.table = context.table();
+    this.lastKnown = cluster.lastKnown;
+    this.localTimeState =
+        ClockAdjustedTableView.ofLastKnown(context.runtime(), cluster.lastKnown::current, aheadMs);
     this.aheadMs = aheadMs;
-    this.caughtUp = caughtUp;
+    this.caughtUp = cluster.startup::isCaughtUp;
     this.feeds = feeds;
     this.queue = queue;
   }

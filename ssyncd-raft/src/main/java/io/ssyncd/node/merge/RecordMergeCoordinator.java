@@ -5,9 +5,12 @@ import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.LocalVipMonitor;
@@ -50,71 +53,56 @@ public final class RecordMergeCoordinator implements TableListener {
    */
   private static final Duration RECHECK = Duration.ofMillis(20);
 
-  /**
-   * The threads that take part in forwarding local records to the leader.
-   *
-   * @param node the member's main event loop, which owns the per-farm replication state and the
-   *     leader's state
-   * @param sender selects the records to forward and sends them
-   * @param vipPoller checks whether this host holds the VIP
-   */
-  public record ForwardingThreads(NodeLoop node, NodeLoop sender, NodeLoop vipPoller) {}
-
   private final MemberRuntime runtime;
   private final String self;
   private final ReplicatedLog raft;
+
+  /** The last-known replica. Records that it already has are not forwarded. */
   private final TableView table;
+
   private final LongSupplier aheadMs;
+
+  /** Whether all members support stable Pound service IDs in session keys. */
   private final BooleanSupplier readsLabels;
+
   private final BooleanSupplier caughtUp;
   private final LocalVipMonitor vipMonitor;
   private final Supplier<@Nullable LeaderFeeds> leading;
-  private final ForwardingThreads threads;
+  private final MemberContext.Threads threads;
 
   private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
   private volatile @Nullable Long vipSeenNanos;
 
   /**
-   * Whether another forwarding attempt is already scheduled. Accessed only on the sender thread.
+   * Whether another forwarding attempt is already scheduled. Accessed only on the ingest thread.
    */
   private boolean recheckScheduled;
 
   private final AtomicBoolean vipPollScheduled = new AtomicBoolean();
 
   /**
-   * Creates the component that forwards this host's records to the leader. On the leader, the
-   * component also merges forwarded records into the replicated state.
-   *
-   * @param table supplies the last-known replica. Records that it already has are not forwarded.
    * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
    *     of the replicated state
-   * @param readsLabels whether all members support stable Pound service IDs in session keys
-   * @param caughtUp whether this member has applied the committed log once since its start
    * @param leading supplies the leader's access to the proxies and the kernel, or null on a
    *     follower. It is called on the node thread.
    */
   public RecordMergeCoordinator(
-      MemberRuntime runtime,
-      String self,
-      ReplicatedLog raft,
-      Supplier<TableView> table,
+      MemberContext context,
+      Cluster cluster,
       LongSupplier aheadMs,
-      BooleanSupplier readsLabels,
-      BooleanSupplier caughtUp,
-      LocalVipMonitor vipMonitor,
-      Supplier<@Nullable LeaderFeeds> leading,
-      ForwardingThreads threads) {
-    this.runtime = runtime;
-    this.self = self;
-    this.raft = raft;
-    this.table = ClockAdjustedTableView.ofLastKnown(runtime, table, aheadMs);
+      Supplier<@Nullable LeaderFeeds> leading) {
+    this.runtime = context.runtime();
+    this.self = context.name();
+    this.raft = context.raft();
+    this.table =
+        ClockAdjustedTableView.ofLastKnown(context.runtime(), cluster.lastKnown::current, aheadMs);
     this.aheadMs = aheadMs;
-    this.readsLabels = readsLabels;
-    this.caughtUp = caughtUp;
-    this.vipMonitor = vipMonitor;
+    this.readsLabels = () -> cluster.gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
+    this.caughtUp = cluster.startup::isCaughtUp;
+    this.vipMonitor = cluster.vipMonitor;
     this.leading = leading;
-    this.threads = threads;
+    this.threads = context.threads();
   }
 
   public void addForwarderIfSupported(LocalFeed local) {
@@ -125,7 +113,7 @@ public final class RecordMergeCoordinator implements TableListener {
               local,
               table,
               readsLabels,
-              threads.sender(),
+              threads.ingest(),
               this::sendRequest,
               aheadMs,
               this::onLocalRecordQueuedForForwarding,
@@ -161,7 +149,7 @@ public final class RecordMergeCoordinator implements TableListener {
 
   private void scheduleForwarding() {
     if (sendScheduled.compareAndSet(false, true)) {
-      threads.sender().execute(this::forwardPendingRecordsToLeader);
+      threads.ingest().execute(this::forwardPendingRecordsToLeader);
     }
   }
 
@@ -180,7 +168,7 @@ public final class RecordMergeCoordinator implements TableListener {
     if ((waiting || hasRecordsToForward()) && !recheckScheduled) {
       recheckScheduled = true;
       NodeLoop.Timer unused =
-          threads.sender().schedule(RECHECK, this::onForwardingRetryTimerExpired);
+          threads.ingest().schedule(RECHECK, this::onForwardingRetryTimerExpired);
     }
   }
 

@@ -2,6 +2,8 @@ package io.ssyncd.node.status;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningField;
@@ -25,12 +27,11 @@ public final class ForgottenStopCheck {
   private List<Feed> servingAtLastPoll = List.of();
   private volatile List<Feed> confirmed = List.of();
 
-  public ForgottenStopCheck(
-      NodeConfig config, TableView table, LocalFeedRegistry feeds, BooleanSupplier mayHoldVip) {
-    this.config = config;
-    this.table = table;
+  public ForgottenStopCheck(MemberContext context, Cluster cluster, LocalFeedRegistry feeds) {
+    this.config = context.config();
+    this.table = context.table();
     this.feeds = feeds;
-    this.mayHoldVip = mayHoldVip;
+    this.mayHoldVip = () -> cluster.vipMonitor.vipWatch().mayHoldVip();
   }
 
   /**

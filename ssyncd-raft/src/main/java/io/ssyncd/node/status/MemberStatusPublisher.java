@@ -5,6 +5,8 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.admin.PostPurgeLogCompactor;
+import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.leader.LeaderPromotion;
@@ -15,7 +17,6 @@ import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Bytes;
@@ -54,26 +55,22 @@ public final class MemberStatusPublisher {
   private byte[] published = new byte[0];
 
   public MemberStatusPublisher(
-      MemberRuntime runtime,
-      ReplicatedLog raft,
+      MemberContext context,
+      Cluster cluster,
       Supplier<LeaderPromotion.Snapshot> promotion,
       LocalFeedRegistry feeds,
-      LocalVipMonitor vipMonitor,
-      ReplicaConsistencyChecker digests,
-      RollingUpgradeGate gate,
-      ClusterServiceRegistry services,
       LeadershipController leadership,
       WarningRegistry warnings,
       PostPurgeLogCompactor purged,
       ReadinessMonitor monitor) {
-    this.startedMs = runtime.currentTimeMillis();
-    this.raft = raft;
+    this.startedMs = context.runtime().currentTimeMillis();
+    this.raft = context.raft();
     this.promotion = promotion;
     this.feeds = feeds;
-    this.vipMonitor = vipMonitor;
-    this.digests = digests;
-    this.gate = gate;
-    this.services = services;
+    this.vipMonitor = cluster.vipMonitor;
+    this.digests = cluster.digests;
+    this.gate = cluster.gate;
+    this.services = cluster.services;
     this.leadership = leadership;
     this.warnings = warnings;
     this.purged = purged;

@@ -4,6 +4,7 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
@@ -35,14 +36,13 @@ public final class NodeStateChangeNotifier {
    * @param listeners the listeners to notify; the list may grow later
    */
   public NodeStateChangeNotifier(
-      MemberRuntime runtime,
-      ReplicatedLog raft,
+      MemberContext context,
       Supplier<LeaderPromotion.Snapshot> promotion,
       Duration quorumGracePeriod,
       List<NodeChange.Listener> listeners) {
-    this.runtime = runtime;
-    this.quorumSeenNanos = runtime.nanoTime();
-    this.raft = raft;
+    this.runtime = context.runtime();
+    this.quorumSeenNanos = context.runtime().nanoTime();
+    this.raft = context.raft();
     this.promotion = promotion;
     this.quorumGracePeriod = quorumGracePeriod;
     this.listeners = listeners;

@@ -10,6 +10,8 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
@@ -72,36 +74,30 @@ public final class NodeStatusAssembler {
    *     of them after startup
    */
   public NodeStatusAssembler(
-      MemberRuntime runtime,
-      NodeConfig config,
-      ReplicatedLog raft,
-      SessionTable table,
+      MemberContext context,
+      Cluster cluster,
       LeaderPromotion promotion,
       LocalFeedRegistry feeds,
-      ClusterMemberView members,
       ReadinessMonitor readiness,
-      RollingUpgradeGate gate,
-      ReplicaConsistencyChecker digests,
       RecordLimiter limits,
       VipFlapDetector vipFlaps,
-      LocalVipMonitor vipMonitor,
       LeadershipController leadership,
       WarningRegistry registry,
       Supplier<Stream<NodeStatus.QueueStatus>> otherQueues) {
-    this.runtime = runtime;
-    this.since = runtime.now();
-    this.config = config;
-    this.raft = raft;
-    this.table = table;
+    this.runtime = context.runtime();
+    this.since = context.runtime().now();
+    this.config = context.config();
+    this.raft = context.raft();
+    this.table = context.table();
     this.promotion = promotion;
     this.feeds = feeds;
-    this.members = members;
+    this.members = cluster.members;
     this.readiness = readiness;
-    this.gate = gate;
-    this.digests = digests;
+    this.gate = cluster.gate;
+    this.digests = cluster.digests;
     this.limits = limits;
     this.vipFlaps = vipFlaps;
-    this.vipMonitor = vipMonitor;
+    this.vipMonitor = cluster.vipMonitor;
     this.leadership = leadership;
     this.registry = registry;
     this.otherQueues = otherQueues;

@@ -1,12 +1,13 @@
 package io.ssyncd.node.status;
 
 import io.ssyncd.log.LogMember;
-import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.ServingRecord;
+import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.FeedReadiness;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -14,23 +15,19 @@ import io.ssyncd.node.feed.StandbyRunsProxiesMarkerFile;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.leader.LeaderPromotion;
-import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.runtime.MemberRuntime;
-import io.ssyncd.node.service.ClusterServiceRegistry;
-import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.vip.KeepalivedAgreement;
+import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
-import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
 
 /**
  * Computes this member's readiness for a failover. The choice of leader, the track file, the member
@@ -47,6 +44,9 @@ public final class ReadinessMonitor {
 
   private final MemberRuntime runtime;
   private final NodeConfig config;
+  private final MemberContext context;
+  private final Cluster cluster;
+  private final StandbyRunsProxiesMarkerFile marker;
   private final ReadinessInputs inputs;
   private volatile NodeConfig.Materialise standbySyncConfig;
   private volatile CachedReadiness result;
@@ -54,34 +54,24 @@ public final class ReadinessMonitor {
   private record CachedReadiness(
       MemberReadiness localReadiness, MemberReadiness reportedReadiness, long computedAtNanos) {}
 
-  /**
-   * The components from which this member's failover readiness is computed.
-   *
-   * @param caughtUp whether the member has caught up with the committed Raft log at least once
-   *     since the daemon started
-   * @param vipReadiness whether keepalived would give the VIP to this member
-   */
+  /** The components of this host from which its failover readiness is computed. */
   public record ReadinessInputs(
-      ReplicatedLog raft,
-      TableView table,
       RecordLimiter limits,
       LocalFeedRegistry feeds,
+      LeaderPromotion promotion,
       UnrestorableRecordsCheck unrestorableRecords,
-      ClusterServiceRegistry services,
-      ClusterMemberView members,
       ProbeMonitor probes,
-      Supplier<LeaderPromotion.Snapshot> promotion,
-      Supplier<VipWatch> vip,
-      Supplier<Readiness> vipReadiness,
-      BooleanSupplier maintenanceMode,
-      BooleanSupplier outvoted,
-      ServingRecord servingRecord,
-      BooleanSupplier caughtUp,
-      StandbyRunsProxiesMarkerFile marker) {}
+      TrackFileUpdater track,
+      ServingRecord servingRecord) {}
 
-  public ReadinessMonitor(MemberRuntime runtime, NodeConfig config, ReadinessInputs inputs) {
-    this.runtime = runtime;
-    this.config = config;
+  public ReadinessMonitor(MemberContext context, Cluster cluster, ReadinessInputs inputs) {
+    this.context = context;
+    this.runtime = context.runtime();
+    this.config = context.config();
+    this.cluster = cluster;
+    this.marker =
+        new StandbyRunsProxiesMarkerFile(
+            config.dataDirectory(), context.threads().persistence()::execute);
     this.inputs = inputs;
     this.standbySyncConfig = config.materialise();
     MemberReadiness first =
@@ -119,28 +109,28 @@ public final class ReadinessMonitor {
   /** Computes the readiness again. Call it several times a second. */
   public void recompute() {
     long now = runtime.nanoTime();
-    boolean leads = inputs.promotion().get().leads();
+    boolean leads = inputs.promotion().snapshot().leads();
     Map<String, Readiness> subjects = new TreeMap<>();
     if (!config.witness()) {
       addReadinessOfFarmsAndKernelTables(subjects, leads, now);
       inputs
           .unrestorableRecords()
-          .readinessByFarmOrRecordKind(inputs.members()::isReplicatedByAnyPeer)
+          .readinessByFarmOrRecordKind(cluster.members::isReplicatedByAnyPeer)
           .forEach(subjects::putIfAbsent);
-      subjects.putAll(inputs.services().readiness());
+      subjects.putAll(cluster.services.readiness());
       subjects.putAll(inputs.probes().readiness());
-      addResourceIfNotReady(subjects, MemberReadiness.VIP, inputs.vipReadiness().get());
+      addResourceIfNotReady(subjects, MemberReadiness.VIP, readinessToHoldVip());
       if (config.promotion().verifiesHandovers()) {
         addResourceIfNotReady(
             subjects, MemberReadiness.HANDOVER, inputs.servingRecord().readiness());
       }
-      if (inputs.outvoted().getAsBoolean()) {
+      if (cluster.outvoted.isSet()) {
         // As the leader, this member would spread its state through snapshots. This impact causes a
         // handover even without a VIP, but withdraws no proxy.
         subjects.put(
             "replica", Readiness.notReplicating("the member's state differs from the majority's"));
       }
-      if (inputs.maintenanceMode().getAsBoolean()) {
+      if (context.maintenanceMode().isEnabled()) {
         subjects.put(
             MemberReadiness.MAINTENANCE,
             Readiness.unavailable("the member is in maintenance mode"));
@@ -157,8 +147,19 @@ public final class ReadinessMonitor {
     result = new CachedReadiness(own, MemberReadiness.of(subjects), now);
   }
 
+  /** Returns whether keepalived would give the VIP to this member. */
+  private Readiness readinessToHoldVip() {
+    KeepalivedAgreement agreement = cluster.members.keepalivedAgreement();
+    return cluster
+        .vipMonitor
+        .readinessToTakeVip(
+            inputs.track().value(), agreement.findPeerWithKeepalived(config.name()).orElse(null))
+        .worseOf(inputs.track().readiness())
+        .worseOf(agreement.readinessOf(config.name()));
+  }
+
   private boolean appearsToServe(MemberReadiness own) {
-    return inputs.promotion().get().state() == NodeState.INGESTING
+    return inputs.promotion().snapshot().state() == NodeState.INGESTING
         && !inputs.probes().isFailing()
         && own.resourcesWithProblems().values().stream()
             .noneMatch(problem -> problem.impact() == Readiness.Impact.OUTAGE);
@@ -186,26 +187,26 @@ public final class ReadinessMonitor {
 
   private void addReadinessOfFarmsAndKernelTables(
       Map<String, Readiness> readinessByResource, boolean isLeader, long nowNanos) {
-    Map<Scope, Integer> counts = inputs.table().counts();
+    Map<Scope, Integer> counts = context.table().counts();
     List<Feed> configured = inputs.feeds().configuredFeeds();
     for (LocalFeed local : inputs.feeds().allFeeds()) {
       Feed feed = local.feed();
       FeedReadiness.RoleAndSettings setup =
           new FeedReadiness.RoleAndSettings(
               isLeader,
-              inputs.caughtUp().getAsBoolean(),
+              cluster.startup.isCaughtUp(),
               configured.contains(feed),
               config.promotion().write().contains(feed.kind()),
               standbySyncConfig.keeps(feed),
               standbySyncConfig.pause(feed.kind()).compareTo(Readiness.MAX_DELAY) > 0,
               config.promotion().drawsAddress(),
-              inputs.vip().get().holdsVip(),
-              inputs.marker());
+              cluster.vipMonitor.vipWatch().holdsVip(),
+              marker);
       Readiness own =
           local
               .readiness()
               .evaluate(
-                  setup, inputs.table(), local.countRecordsDestinedForThisSink(counts), nowNanos);
+                  setup, context.table(), local.countRecordsDestinedForThisSink(counts), nowNanos);
       readinessByResource.put(
           WarningSubjectNames.subjectForFeed(feed),
           own.worseOf(checkHostFeaturesAgainstPeers(local)));
@@ -217,7 +218,7 @@ public final class ReadinessMonitor {
       Optional<String> other =
           part.getValue()
               ? Optional.empty()
-              : inputs.members().findPeerWithRequiredFeature(part.getKey());
+              : cluster.members.findPeerWithRequiredFeature(part.getKey());
       if (other.isPresent()) {
         return Readiness.unavailable(
             part.getKey() + " exists on " + other.get() + " but is missing on this member");
@@ -233,7 +234,7 @@ public final class ReadinessMonitor {
    */
   private Readiness readinessOfClusterConnectivity() {
     List<String> unreachable =
-        inputs.raft().members().stream()
+        context.raft().members().stream()
             .filter(member -> member.voter() && !member.reachable())
             .map(LogMember::name)
             .filter(name -> !name.equals(config.name()))
@@ -241,7 +242,7 @@ public final class ReadinessMonitor {
     if (!unreachable.isEmpty()) {
       return Readiness.unavailable("the member cannot reach " + String.join(", ", unreachable));
     }
-    return inputs.raft().status().quorum()
+    return context.raft().status().quorum()
         ? Readiness.READY
         : Readiness.unavailable("the member cannot reach a leader, or the leader has no quorum");
   }
@@ -263,9 +264,9 @@ public final class ReadinessMonitor {
     // release never accepts sessions from a standby. Such a leader is recognised by its status
     // message, which contains no readiness.
     boolean leaderMerges =
-        inputs
-            .members()
-            .find(inputs.raft().status().leader())
+        cluster
+            .members
+            .find(context.raft().status().leader())
             .filter(leader -> leader.readiness().reported())
             .isPresent();
     return !leaderMerges
@@ -282,7 +283,7 @@ public final class ReadinessMonitor {
     if (config.witness()) {
       return Readiness.notReplicating("the leader is a witness, which cannot serve clients");
     }
-    if (!inputs.vip().get().mayHoldVip()) {
+    if (!cluster.vipMonitor.vipWatch().mayHoldVip()) {
       return Readiness.notReplicating("the member is the leader but does not hold the VIP");
     }
     if (inputs.limits().sizeLimit().isFull()) {
@@ -294,7 +295,7 @@ public final class ReadinessMonitor {
       List<String> outdated =
           kind.isReadByAll()
               ? List.of()
-              : inputs.members().membersLackingSupportForLogFormat(kind.code());
+              : cluster.members.membersLackingSupportForLogFormat(kind.code());
       if (!outdated.isEmpty()) {
         return Readiness.notReplicating(
             kind.word()

@@ -1,7 +1,9 @@
 package io.ssyncd.node.status;
 
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.members.FaultReport;
+import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.node.warning.WarningType;
@@ -39,6 +41,7 @@ public final class WarningRegistry {
   private final String self;
   private final List<Supplier<List<Warning>>> sources = new CopyOnWriteArrayList<>();
   private final Map<WarningType, String> logged = new HashMap<>();
+  private final ReadinessChangeLogger readinessLog = new ReadinessChangeLogger();
   private Map<List<String>, Integer> samplesByFault = Map.of();
   private volatile FaultReport report = FaultReport.NONE;
 
@@ -78,6 +81,11 @@ public final class WarningRegistry {
         log.warn("{}", problem);
       }
     }
+  }
+
+  /** Logs the changes in the members' readiness. Call on the node thread. */
+  public void logReadinessChanges(Map<String, MemberReadiness> byMember) {
+    readinessLog.logChanges(byMember);
   }
 
   /**

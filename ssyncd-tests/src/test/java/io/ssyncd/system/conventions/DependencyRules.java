@@ -14,6 +14,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
+import com.tngtech.archunit.core.domain.JavaConstructor;
 import com.tngtech.archunit.core.domain.Source;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
@@ -28,6 +29,7 @@ import io.ssyncd.session.RecentKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -84,13 +86,18 @@ final class DependencyRules {
           "io.ssyncd.node.members",
           "io.ssyncd.node.probe",
           "io.ssyncd.node.service",
+          "io.ssyncd.node.cluster",
           "io.ssyncd.node.ingest",
           "io.ssyncd.node.clock",
           "io.ssyncd.node.feed",
           "io.ssyncd.node.merge",
           "io.ssyncd.node.leader",
+          "io.ssyncd.node.replication",
           "io.ssyncd.node.admin",
           "io.ssyncd.node.status",
+          "io.ssyncd.node.health",
+          "io.ssyncd.node.leadership",
+          "io.ssyncd.node.reporting",
           "io.ssyncd.node.lifecycle");
 
   /**
@@ -122,6 +129,7 @@ final class DependencyRules {
           "io.ssyncd.haproxy");
 
   private static final int MAX_FILES_PER_PACKAGE = 40;
+  private static final int MAX_WIRED_COMPONENTS = 15;
 
   /**
    * The packages for compatibility with the C++ ssyncd and its control tool. They are isolated so
@@ -446,6 +454,36 @@ final class DependencyRules {
     assertThat(files).containsOnlyKeys(NODE_LAYERS);
     assertThat(files.values())
         .allSatisfy(some -> assertThat(some).hasSizeLessThan(MAX_FILES_PER_PACKAGE + 1));
+  }
+
+  /**
+   * A class wires the components that it keeps in a field, or that its constructors take or create.
+   * A component is a top-level class of a package behind the facade, other than an enum.
+   */
+  @ArchTest
+  static void noNodeClassWiresTooManyComponents(JavaClasses classes) {
+    for (JavaClass type : classes.that(resideInAPackage(NODE))) {
+      List<JavaClass> used = new ArrayList<>();
+      type.getFields().forEach(field -> used.add(field.getRawType()));
+      for (JavaConstructor constructor : type.getConstructors()) {
+        used.addAll(constructor.getRawParameterTypes());
+        constructor.getConstructorCallsFromSelf().forEach(call -> used.add(call.getTargetOwner()));
+      }
+      assertThat(
+              used.stream()
+                  .filter(DependencyRules::isNodeComponent)
+                  .map(JavaClass::getSimpleName)
+                  .distinct())
+          .as("the components that %s wires", type.getName())
+          .hasSizeLessThanOrEqualTo(MAX_WIRED_COMPONENTS);
+    }
+  }
+
+  private static boolean isNodeComponent(JavaClass type) {
+    return type.getPackageName().startsWith("io.ssyncd.node.")
+        && !type.isArray()
+        && type.isTopLevelClass()
+        && !type.isEnum();
   }
 
   @ArchTest
