@@ -1,18 +1,34 @@
 package io.ssyncd.node.diff;
 
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Outcome;
 import io.ssyncd.log.RecordCodec;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.ScopeBuckets;
+import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableListener;
 import java.io.ByteArrayOutputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Responds to comparison requests from a frozen copy of the replicated state. A response is {@code
- * status u8}, followed by:
+ * Responds to comparison requests from a frozen copy of the replicated state, so that two members
+ * can compare their records at the same log index. Thread-safe.
+ *
+ * <p>There are at most {@value #MAX_COMPARISONS} copies, and each is released one minute after its
+ * last use. A copy needs about 10 MB of references per million records, and keeps deleted records
+ * in memory.
+ *
+ * <p>A response is {@code status u8}, followed by:
  *
  * <ul>
  *   <li>Summary: {@code index i64 | metadata text | more u8 | n u16}, then n times {@code scope |
@@ -22,7 +38,7 @@ import java.util.List;
  *       RecordCodec} format
  * </ul>
  */
-final class DiffRequestHandler {
+final class DiffRequestHandler implements TableListener {
   /** Response status: the request succeeded, and any payload follows. */
   static final byte OK = 0;
 
@@ -44,10 +60,27 @@ final class DiffRequestHandler {
    */
   private static final int MAX_RESPONSE_BYTES = 192 * 1024;
 
-  private final ActiveReplicaComparisons tables;
+  /** The maximum number of comparisons in which a member takes part at once. */
+  static final int MAX_COMPARISONS = 2;
 
-  DiffRequestHandler(ActiveReplicaComparisons tables) {
-    this.tables = tables;
+  private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(1);
+
+  private final MemberRuntime runtime;
+  private final SessionTable table;
+  private final Map<UUID, ActiveComparison> comparisons = new LinkedHashMap<>();
+
+  private static final class ActiveComparison {
+    private long usedNanos;
+    private @Nullable ReplicatedStateCopy frozen;
+
+    ActiveComparison(MemberRuntime runtime) {
+      this.usedNanos = runtime.nanoTime();
+    }
+  }
+
+  DiffRequestHandler(MemberRuntime runtime, SessionTable table) {
+    this.runtime = runtime;
+    this.table = table;
   }
 
   /**
@@ -57,17 +90,15 @@ final class DiffRequestHandler {
    */
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.PrepareComparison) {
-      return encodeStatusOnlyResponse(
-          tables.tryRegisterComparison(request.comparisonId()) ? OK : BUSY);
+      return encodeStatusOnlyResponse(tryRegisterComparison(request.comparisonId()) ? OK : BUSY);
     }
     if (request instanceof DiffRequest.EndComparison) {
-      tables.releaseComparison(request.comparisonId());
+      releaseComparison(request.comparisonId());
       return encodeStatusOnlyResponse(OK);
     }
-    ReplicatedStateCopy table = tables.find(request.comparisonId());
+    ReplicatedStateCopy table = find(request.comparisonId());
     if (table == null) {
-      return encodeStatusOnlyResponse(
-          tables.isComparisonActive(request.comparisonId()) ? WAIT : GONE);
+      return encodeStatusOnlyResponse(isComparisonActive(request.comparisonId()) ? WAIT : GONE);
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {
@@ -143,5 +174,75 @@ final class DiffRequestHandler {
       to.writeShort(buffer.position());
       to.write(buffer.array(), 0, buffer.position());
     }
+  }
+
+  /**
+   * Registers a comparison with another member. The replicated state is copied when the log entry
+   * whose request ID equals {@code comparisonId} is applied. Returns false if too many comparisons
+   * are registered.
+   */
+  private synchronized boolean tryRegisterComparison(UUID comparisonId) {
+    releaseExpiredComparisons();
+    if (!comparisons.containsKey(comparisonId) && comparisons.size() == MAX_COMPARISONS) {
+      return false;
+    }
+    comparisons.computeIfAbsent(comparisonId, unused -> new ActiveComparison(runtime));
+    return true;
+  }
+
+  /** Returns whether the comparison is registered and has not expired. */
+  private synchronized boolean isComparisonActive(UUID comparisonId) {
+    return comparisons.containsKey(comparisonId);
+  }
+
+  /**
+   * Returns the copy of the replicated state that was made for a comparison. Returns null if the
+   * copy has not been made yet or was already released.
+   */
+  private synchronized @Nullable ReplicatedStateCopy find(UUID comparisonId) {
+    ActiveComparison known = comparisons.get(comparisonId);
+    if (known == null) {
+      return null;
+    }
+    known.usedNanos = runtime.nanoTime();
+    return known.frozen;
+  }
+
+  private synchronized void releaseComparison(UUID comparisonId) {
+    comparisons.remove(comparisonId);
+  }
+
+  /** Releases the copies that have been unused for a minute. Call periodically. */
+  synchronized void releaseExpiredComparisons() {
+    long now = runtime.nanoTime();
+    comparisons.values().removeIf(each -> now - each.usedNanos > IDLE_TIMEOUT.toNanos());
+  }
+
+  /**
+   * Copies the replicated state if the applied log entry belongs to a registered comparison. Runs
+   * on the thread that applies log entries, so the copy matches this log index exactly.
+   */
+  @Override
+  public synchronized void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (comparisons.isEmpty() || !(entry instanceof Entry.Mark mark)) {
+      return;
+    }
+    ActiveComparison known = comparisons.get(mark.request());
+    if (known != null && known.frozen == null) {
+      known.frozen = new ReplicatedStateCopy(table.copy(), describeReplicationMetadata());
+    }
+  }
+
+  private String describeReplicationMetadata() {
+    return "epoch "
+        + table.epoch()
+        + ", ingester "
+        + table.ingester()
+        + ", batch "
+        + table.sequence()
+        + ", started "
+        + table.startedFeeds()
+        + ", stopped "
+        + table.stoppedFeeds();
   }
 }

@@ -79,7 +79,7 @@ final class ReplicaComparison {
         throw new LogUnavailableException(
             member
                 + " is already running "
-                + ActiveReplicaComparisons.MAX_COMPARISONS
+                + DiffRequestHandler.MAX_COMPARISONS
                 + " comparisons. Retry later.");
       }
     }

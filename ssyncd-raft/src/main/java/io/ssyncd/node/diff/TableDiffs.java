@@ -34,7 +34,6 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   private final ReplicatedLog raft;
   private final String self;
   private final Function<byte[], ? extends CompletableFuture<?>> propose;
-  private final ActiveReplicaComparisons tables;
   private final DiffRequestHandler requestHandler;
   private final ExecutorService thread;
 
@@ -72,8 +71,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     this.raft = raft;
     this.self = self;
     this.propose = propose;
-    this.tables = new ActiveReplicaComparisons(runtime, table);
-    this.requestHandler = new DiffRequestHandler(tables);
+    this.requestHandler = new DiffRequestHandler(runtime, table);
     this.thread = runtime.newPool("ssyncd-diff-" + self, 1, MAX_WAITING);
   }
 
@@ -90,7 +88,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
    * The caller must register it before any log entry is applied.
    */
   public TableListener listener() {
-    return tables;
+    return requestHandler;
   }
 
   /**
@@ -98,7 +96,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
    * comparisons. Call periodically.
    */
   public void tick() {
-    tables.releaseExpiredComparisons();
+    requestHandler.releaseExpiredComparisons();
   }
 
   @Override

@@ -8,7 +8,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
-import io.ssyncd.node.leader.HandoverObserver.StepFailedException;
+import io.ssyncd.node.leader.HandoverRun.StepFailedException;
 import io.ssyncd.node.leader.HandoverTrials.Observation;
 import io.ssyncd.node.leader.HandoverTrials.Step;
 import io.ssyncd.node.policy.HandoverVerification;
@@ -73,7 +73,6 @@ final class HandoverAttempt {
   private final PlannedHandovers handovers;
   private final HandoverTrials trials;
   private final ProbeRunner probes;
-  private final HandoverObserver observer;
   private final VipBaseline measurements;
   private final String origin;
   private final String standby;
@@ -97,7 +96,6 @@ final class HandoverAttempt {
     this.handovers = run.handovers;
     this.trials = run.trials;
     this.probes = run.probes;
-    this.observer = run.observer;
     this.measurements = run.baseline;
     this.origin = run.origin;
     this.standby = standby;
@@ -106,12 +104,12 @@ final class HandoverAttempt {
 
   /** Returns null if the standby passed and, if it should, the origin serves again. */
   @Nullable HandoverReport run(boolean comeBack) throws InterruptedException {
-    wasMarked = observer.isMarked(standby);
-    keepsMarkOfOrigin = observer.isMarked(origin);
-    observer.unwatchAll();
+    wasMarked = run.isMarked(standby);
+    keepsMarkOfOrigin = run.isMarked(origin);
+    run.unwatchAll();
     try {
       for (String member : List.of(origin, standby)) {
-        if (!observer.watch(member, Step.BEGIN).verifiable()) {
+        if (!run.watch(member, Step.BEGIN).verifiable()) {
           return comeBack
               ? run.notStarted(standby, member + " lacks promotion.track-file or promotion.vip")
               : HandoverReport.of(Outcome.UNVERIFIABLE, "");
@@ -122,8 +120,8 @@ final class HandoverAttempt {
       return run.notStarted(
           standby, "the members could not prepare for it (" + e.getMessage() + ")");
     } finally {
-      observer.tell(standby, Step.END, "");
-      observer.tell(origin, Step.END, "");
+      run.tell(standby, Step.END, "");
+      run.tell(origin, Step.END, "");
     }
   }
 
@@ -154,8 +152,8 @@ final class HandoverAttempt {
       run.onProbeLeftOut(missing);
     }
     boolean wasServing =
-        observer.holders().contains(origin)
-            && observer
+        run.holders().contains(origin)
+            && run
                 .readinessOf(origin)
                 .without(MemberReadiness.HANDOVER)
                 .without(MemberReadiness.CLUSTER)
@@ -168,7 +166,7 @@ final class HandoverAttempt {
     try {
       awaitElection(standby, transfer);
     } catch (StepFailedException e) {
-      String back = origin.equals(observer.leader()) ? null : giveBack(/* urgent= */ true);
+      String back = origin.equals(run.leader()) ? null : giveBack(/* urgent= */ true);
       return run.notStarted(
           standby,
           withoutFullStop(String.valueOf(e.getMessage())) + (back == null ? "" : "; " + back));
@@ -180,7 +178,7 @@ final class HandoverAttempt {
   }
 
   private @Nullable HandoverReport onPassed(boolean comeBack) throws InterruptedException {
-    String missing = observer.observationOf(standby).missing();
+    String missing = run.observationOf(standby).missing();
     Boolean complete = trials.isSupportedBy(standby) ? Boolean.valueOf(missing.isEmpty()) : null;
     if (unchecked != null) {
       record(Outcome.UNCHECKED, unchecked, complete);
@@ -196,7 +194,7 @@ final class HandoverAttempt {
                   : ""));
     }
     String blocked = comeBack ? run.findVrrpFailure(standby) : null;
-    if (!observer.tell(standby, Step.PASS, "")) {
+    if (!run.tell(standby, Step.PASS, "")) {
       return onFailed(SILENT);
     }
     String back = comeBack ? giveBack(/* urgent= */ false) : null;
@@ -211,7 +209,7 @@ final class HandoverAttempt {
               + back
               + ". Run ssyncdctl status now.");
     }
-    if (comeBack && !observer.tell(standby, Step.OBSERVE, "")) {
+    if (comeBack && !run.tell(standby, Step.OBSERVE, "")) {
       // A further handover would put the quorum at risk.
       record(Outcome.FAILED, SILENT, complete);
       return run.report(
@@ -240,7 +238,7 @@ final class HandoverAttempt {
   }
 
   private HandoverReport onFailed(String cause) throws InterruptedException {
-    Observation last = observer.observationOf(standby);
+    Observation last = run.observationOf(standby);
     Boolean complete =
         trials.isSupportedBy(standby) && last.promoted()
             ? Boolean.valueOf(last.missing().isEmpty())
@@ -288,7 +286,7 @@ final class HandoverAttempt {
             outcome,
             cause,
             count,
-            count == 0 ? null : Duration.ofMillis(meter.longest(observer.now())),
+            count == 0 ? null : Duration.ofMillis(meter.longest(run.now())),
             complete);
     run.addResult(result);
     return result;
@@ -303,10 +301,10 @@ final class HandoverAttempt {
   private @Nullable String giveBack(boolean urgent) throws InterruptedException {
     run.setStep("returning leadership to " + origin);
     String cause = null;
-    long start = observer.now();
+    long start = run.now();
     // A leader with a fault also hands over by itself, and may choose a third member.
-    for (boolean first = true; first || observer.now() - start < RETURN_TIMEOUT; first = false) {
-      if (observer.readinessOf(origin).isInMaintenance()) {
+    for (boolean first = true; first || run.now() - start < RETURN_TIMEOUT; first = false) {
+      if (run.readinessOf(origin).isInMaintenance()) {
         return origin + " is in maintenance mode";
       }
       CompletableFuture<Void> transfer;
@@ -318,35 +316,33 @@ final class HandoverAttempt {
       try {
         awaitElection(origin, transfer);
         cause = verify(standby, origin, SLOW_INTERRUPTION, transfer);
-        if (cause == null || origin.equals(observer.leader())) {
+        if (cause == null || origin.equals(run.leader())) {
           break;
         }
       } catch (StepFailedException e) {
         cause = withoutFullStop(String.valueOf(e.getMessage()));
-        observer.pause();
+        run.pause();
       }
-      start = first ? observer.now() : start;
+      start = first ? run.now() : start;
     }
     if (cause == null && unchecked == null && !keepsMarkOfOrigin) {
-      observer.tell(origin, Step.PASS, "");
-    } else if (cause != null && origin.equals(observer.leader())) {
+      run.tell(origin, Step.PASS, "");
+    } else if (cause != null && origin.equals(run.leader())) {
       // The mark makes the origin pass leadership on to a member that can serve.
-      observer.tell(origin, Step.FAIL, cause);
+      run.tell(origin, Step.FAIL, cause);
     }
     return cause;
   }
 
   private void awaitElection(String member, CompletableFuture<Void> transfer)
       throws InterruptedException, StepFailedException {
-    for (long start = observer.now();
-        !member.equals(observer.leader()) && !transfer.isDone();
-        observer.pause()) {
-      if (observer.now() - start >= TRANSFER_TIMEOUT) {
+    for (long start = run.now(); !member.equals(run.leader()) && !transfer.isDone(); run.pause()) {
+      if (run.now() - start >= TRANSFER_TIMEOUT) {
         throw new StepFailedException(member + " did not become the leader in time");
       }
     }
-    if (!member.equals(observer.leader())) {
-      observer.await(transfer, 0);
+    if (!member.equals(run.leader())) {
+      run.await(transfer, 0);
     }
   }
 
@@ -355,7 +351,7 @@ final class HandoverAttempt {
       String from, String to, long limit, CompletableFuture<Void> transfer)
       throws InterruptedException {
     boolean datasets =
-        observer.readinessOf(observer.self()).subjects().keySet().stream()
+        run.readinessOf(run.self()).subjects().keySet().stream()
             .anyMatch(name -> name.startsWith("dataset "));
     // A service that standbys do not run needs time to start.
     boolean startsOnPromotion = !baseline.probes().stream().allMatch(Probe::standbys);
@@ -371,30 +367,30 @@ final class HandoverAttempt {
             to,
             baseline.probes().stream().map(Probe::name).collect(Collectors.toSet()),
             Math.max(limit, startupTime) + baseline.latency() + (outdated ? STATUS_DELAY : 0),
-            observer.now());
+            run.now());
     prober = Objects.requireNonNullElse(baseline.bystander(), from);
-    long nextRoundAt = observer.now();
+    long nextRoundAt = run.now();
     HandoverVerification.Verdict verdict;
     do {
       // Rounds overlap, because a lost packet delays its round by a second.
-      if (!baseline.probes().isEmpty() && observer.now() >= nextRoundAt) {
-        nextRoundAt = observer.now() + PROBE_INTERVAL;
+      if (!baseline.probes().isEmpty() && run.now() >= nextRoundAt) {
+        nextRoundAt = run.now() + PROBE_INTERVAL;
         sendRound(verification);
       }
-      observer.pause();
+      run.pause();
       evaluateEndedRounds(from);
       verdict =
           verification.decide(
               new HandoverVerification.View(
-                  observer.leader(), observer.holders(), observer.observationOf(to).promoted()),
-              observer.now());
+                  run.leader(), run.holders(), run.observationOf(to).promoted()),
+              run.now());
     } while (verdict == null);
     if (verdict.cause() != null) {
       return verdict.cause();
     }
     try {
       // With datasets, the transfer ends when they are writable on the new leader.
-      observer.await(transfer, TRANSFER_TIMEOUT);
+      run.await(transfer, TRANSFER_TIMEOUT);
       return null;
     } catch (StepFailedException e) {
       return withoutFullStop(String.valueOf(e.getMessage()));
@@ -402,7 +398,7 @@ final class HandoverAttempt {
   }
 
   private void sendRound(HandoverVerification verification) {
-    long now = observer.now();
+    long now = run.now();
     Duration timeout = Duration.ofMillis(PROBE_PATIENCE + baseline.latency());
     pending.add(
         new Round(verification, now, prober, probes.probeVip(prober, baseline.probes(), timeout)));
@@ -425,7 +421,7 @@ final class HandoverAttempt {
                 .filter(ProbeResult::failed)
                 .collect(Collectors.toMap(ProbeResult::probe, ProbeResult::cause));
         meter.onResult(round.sentAt(), failed.isEmpty());
-        round.verification().onProbeRound(round.sentAt(), failed, observer.now());
+        round.verification().onProbeRound(round.sentAt(), failed, run.now());
       }
     }
   }

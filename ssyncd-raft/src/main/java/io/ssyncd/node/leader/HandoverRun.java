@@ -1,27 +1,39 @@
 package io.ssyncd.node.leader;
 
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.LeadershipTransferDecision.Verdict;
+import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeState;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
-import io.ssyncd.node.leader.HandoverObserver.StepFailedException;
+import io.ssyncd.node.leader.HandoverTrials.Observation;
 import io.ssyncd.node.leader.HandoverTrials.Step;
+import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * One request for a verified handover or a drill. It decides which {@link HandoverAttempt}s to
- * make, and collects their results. {@link #run} has its own thread; {@link #poll}, {@link
- * #markAsAborted} and {@link #isRunning} are thread-safe. Times are in milliseconds.
+ * make, observes the members for them, and collects their results. {@link #run} has its own thread;
+ * {@link #poll}, {@link #markAsAborted} and {@link #isRunning} are thread-safe. Times are in
+ * milliseconds.
  */
 final class HandoverRun {
   static final String WRONG_SETUP =
@@ -40,17 +52,23 @@ final class HandoverRun {
   /** How long a drill waits for the members' results on one holder's advertisements. */
   private static final long VRRP_TIMEOUT = 30_000;
 
+  private static final long POLL = 25;
+  private static final long REQUEST_TIMEOUT = 3_000;
+
   private static final Logger log = LoggerFactory.getLogger(HandoverRun.class);
 
+  private final MemberRuntime runtime;
   private final Set<String> vrrpUnchecked = new TreeSet<>();
   final PlannedHandovers handovers;
   final HandoverTrials trials;
   final ProbeRunner probes;
-  final HandoverObserver observer;
   final VipBaseline baseline;
 
   /** The member that led at the start. */
   final String origin;
+
+  /** The origin and the current standby. */
+  private final Map<String, Observed> observed = new TreeMap<>();
 
   private final List<Standby> results = new CopyOnWriteArrayList<>();
 
@@ -73,22 +91,22 @@ final class HandoverRun {
     this.trials = trials;
     this.probes = probes;
     this.origin = origin;
-    this.observer = new HandoverObserver(runtime, handovers, trials);
-    this.baseline = new VipBaseline(handovers.raft(), probes, observer);
-    this.polledAt = observer.now();
+    this.runtime = runtime;
+    this.baseline = new VipBaseline(handovers.raft(), probes, this);
+    this.polledAt = now();
   }
 
   HandoverReport poll(boolean cancel) {
     if (cancel) {
       cancelled = true;
     }
-    polledAt = observer.now();
+    polledAt = now();
     HandoverReport last = end;
     return last != null ? last : HandoverReport.of(Outcome.RUNNING, step);
   }
 
   boolean isCancelled() {
-    return cancelled || observer.now() - polledAt >= REQUESTER_TIMEOUT;
+    return cancelled || now() - polledAt >= REQUESTER_TIMEOUT;
   }
 
   /** Records that the interrupt which follows comes from a forced command. */
@@ -107,8 +125,7 @@ final class HandoverRun {
   void run(@Nullable String successor, Duration timeout) {
     HandoverReport report =
         report(
-            Outcome.FAILED,
-            "An internal error ended the handover. See the log of " + observer.self() + ".");
+            Outcome.FAILED, "An internal error ended the handover. See the log of " + self() + ".");
     try {
       if (!handovers.config().promotion().verifiesHandovers()) {
         report = HandoverReport.of(Outcome.UNVERIFIABLE, WRONG_SETUP);
@@ -122,7 +139,7 @@ final class HandoverRun {
               aborted
                   ? "A command with --force took over, so the handover was neither verified nor"
                       + " rolled back. Run ssyncdctl status to see which member is serving."
-                  : observer.self() + " is stopping, so the handover was not verified.");
+                  : self() + " is stopping, so the handover was not verified.");
     } catch (RuntimeException e) {
       log.error("Internal error while verifying a handover.", e);
     } finally {
@@ -136,15 +153,15 @@ final class HandoverRun {
   }
 
   private HandoverReport handOver(String successor) throws InterruptedException {
-    if (successor.equals(origin) && observer.isMarked(origin)) {
+    if (successor.equals(origin) && isMarked(origin)) {
       return verifyInPlace();
     }
-    if (successor.equals(origin) || !observer.canLead(origin)) {
+    if (successor.equals(origin) || !canLead(origin)) {
       return HandoverReport.of(Outcome.UNVERIFIABLE, "");
     }
     // The successor may have just started, or just left maintenance mode.
-    for (long start = observer.now(); !observer.canLead(successor); observer.pause()) {
-      if (observer.now() - start >= SETTLE_TIME) {
+    for (long start = now(); !canLead(successor); pause()) {
+      if (now() - start >= SETTLE_TIME) {
         return notStarted(successor, successor + " is unreachable or cannot lead");
       }
     }
@@ -162,9 +179,9 @@ final class HandoverRun {
     step = "verifying that " + origin + " serves clients";
     String cause;
     try {
-      observer.watch(origin, Step.OBSERVE);
+      watch(origin, Step.OBSERVE);
       cause = baseline.describeMissing(baseline.measure(origin, origin));
-      if (!origin.equals(observer.leader()) || !observer.holders().equals(Set.of(origin))) {
+      if (!origin.equals(leader()) || !holders().equals(Set.of(origin))) {
         cause = "it does not both lead and hold the VIP alone";
       }
     } catch (StepFailedException e) {
@@ -178,7 +195,7 @@ final class HandoverRun {
               + cause
               + ").");
     }
-    observer.tell(origin, Step.PASS, "");
+    tell(origin, Step.PASS, "");
     return report(
         Outcome.PASSED, origin + " serves clients, and is no longer marked as not ready.");
   }
@@ -189,8 +206,8 @@ final class HandoverRun {
             .filter(member -> !member.witness() && !member.name().equals(origin))
             .map(member -> member.name())
             .toList();
-    if (!observer.canLead(origin)
-        || standbys.stream().allMatch(name -> observer.readinessOf(name).isInMaintenance())) {
+    if (!canLead(origin)
+        || standbys.stream().allMatch(name -> readinessOf(name).isInMaintenance())) {
       return HandoverReport.of(
           Outcome.REFUSED,
           "A drill needs a serving leader, and a standby that is not in maintenance mode.");
@@ -199,7 +216,7 @@ final class HandoverRun {
     for (String standby : standbys) {
       if (failure != null) {
         results.add(Standby.untried(standby, Outcome.SKIPPED, "the drill had already stopped"));
-      } else if (observer.readinessOf(standby).isInMaintenance()) {
+      } else if (readinessOf(standby).isInMaintenance()) {
         results.add(Standby.untried(standby, Outcome.SKIPPED, "it is in maintenance mode"));
       } else {
         failure = rehearse(standby, timeout);
@@ -223,16 +240,16 @@ final class HandoverRun {
   /** Returns null if the standby passed. */
   private @Nullable HandoverReport rehearse(String standby, Duration timeout)
       throws InterruptedException {
-    long start = observer.now();
+    long start = now();
     long refusedSince = Long.MAX_VALUE;
     while (true) {
       if (isCancelled()) {
         return notStarted(standby, INTERRUPTED);
       }
-      if (!origin.equals(observer.leader())) {
+      if (!origin.equals(leader())) {
         return notStarted(standby, origin + " is no longer the leader");
       }
-      if (!observer.canLead(standby)) {
+      if (!canLead(standby)) {
         return notStarted(standby, standby + " is unreachable or cannot lead");
       }
       LeadershipTransferDecision check = handovers.check(standby, false, /* retry= */ true);
@@ -244,15 +261,12 @@ final class HandoverRun {
             : new HandoverAttempt(this, standby).run(/* comeBack= */ true);
       }
       refusedSince =
-          check.verdict() == Verdict.REFUSE
-              ? Math.min(refusedSince, observer.now())
-              : Long.MAX_VALUE;
-      if (observer.now() - refusedSince >= SETTLE_TIME
-          || observer.now() - start >= timeout.toMillis()) {
+          check.verdict() == Verdict.REFUSE ? Math.min(refusedSince, now()) : Long.MAX_VALUE;
+      if (now() - refusedSince >= SETTLE_TIME || now() - start >= timeout.toMillis()) {
         return notStarted(standby, check.reason());
       }
       step = check.reason();
-      observer.pause();
+      pause();
     }
   }
 
@@ -262,7 +276,7 @@ final class HandoverRun {
    * the VIP.
    */
   @Nullable String findVrrpFailure(String holder) throws InterruptedException {
-    long start = observer.now();
+    long start = now();
     while (true) {
       var delivery = trials.members().keepalivedAgreement().deliveryFrom(holder);
       if (!delivery.failures().isEmpty()) {
@@ -275,11 +289,11 @@ final class HandoverRun {
       if (isCancelled()) {
         return INTERRUPTED;
       }
-      if (!holder.equals(observer.leader()) || observer.now() - start > VRRP_TIMEOUT) {
+      if (!holder.equals(leader()) || now() - start > VRRP_TIMEOUT) {
         return delivery.pending().get(0) + " did not confirm the VRRP advertisements of " + holder;
       }
       step = "waiting for the VRRP advertisements of " + holder;
-      observer.pause();
+      pause();
     }
   }
 
@@ -303,15 +317,153 @@ final class HandoverRun {
   }
 
   HandoverReport report(Outcome outcome, String text) {
-    String leader = observer.leader();
+    String leader = leader();
     return new HandoverReport(
-        outcome,
-        text,
-        leader != null && observer.holders().contains(leader) ? leader : null,
-        results);
+        outcome, text, leader != null && holders().contains(leader) ? leader : null, results);
   }
 
   static String withoutFullStop(String text) {
     return text.endsWith(".") ? text.substring(0, text.length() - 1) : text;
+  }
+
+  /** Sends the member a first step, and then observes it at each {@link #pause}. */
+  Observation watch(String member, Step first) throws InterruptedException, StepFailedException {
+    Observation its = await(trials.send(member, first, ""), REQUEST_TIMEOUT);
+    observed.put(member, new Observed(member, its));
+    return its;
+  }
+
+  void unwatchAll() {
+    observed.clear();
+  }
+
+  /** A member's latest observation. The requests for it also renew the member's trial. */
+  private final class Observed {
+    private final String member;
+    private CompletableFuture<Observation> request;
+    private Observation latest;
+
+    Observed(String member, Observation first) {
+      this.member = member;
+      this.latest = first;
+      this.request = CompletableFuture.completedFuture(first);
+    }
+
+    void refresh() {
+      if (request.isDone()) {
+        latest = request.isCompletedExceptionally() ? latest : request.join();
+        request = trials.send(member, Step.OBSERVE, "");
+      }
+    }
+  }
+
+  Observation observationOf(String member) {
+    return Objects.requireNonNull(observed.get(member)).latest;
+  }
+
+  /** An unreachable member does not count, because its last report may be outdated. */
+  Set<String> holders() {
+    Set<String> holders = new HashSet<>();
+    for (var known : trials.members().listMembers()) {
+      String name = known.name();
+      boolean holds =
+          observed.containsKey(name)
+              ? observationOf(name).holdsVip()
+              : known.holdsVip()
+                  && !known.readiness().readinessFor(MemberReadiness.VIP).isProblem();
+      if (holds && known.member().reachable()) {
+        holders.add(name);
+      }
+    }
+    // An older leader that does not watch the VIP never reports that it holds it. One that does
+    // watch it ingests only while it holds it.
+    String leader = leader();
+    if (holders.isEmpty()
+        && leader != null
+        && !trials.isSupportedBy(leader)
+        && trials
+            .members()
+            .find(leader)
+            .filter(known -> known.member().reachable())
+            .map(known -> known.statusMessage())
+            .filter(its -> its.state() == NodeState.INGESTING)
+            .isPresent()) {
+      holders.add(leader);
+    }
+    return holders;
+  }
+
+  void pause() throws InterruptedException {
+    runtime.sleep(Duration.ofMillis(POLL));
+    observed.values().forEach(Observed::refresh);
+  }
+
+  <T> T await(CompletableFuture<T> future, long timeout)
+      throws InterruptedException, StepFailedException {
+    for (long start = now(); !future.isDone() && now() - start < timeout; ) {
+      pause();
+    }
+    try {
+      return runtime.await(future, Duration.ZERO);
+    } catch (ExecutionException e) {
+      throw new StepFailedException(FailureCause.messageOf(FailureCause.unwrap(e)));
+    } catch (TimeoutException e) {
+      throw new StepFailedException("no response within " + timeout / 1_000 + " s");
+    }
+  }
+
+  /** Returns whether the member confirmed the step. */
+  boolean tell(String member, Step what, String cause) throws InterruptedException {
+    try {
+      await(trials.send(member, what, cause), REQUEST_TIMEOUT);
+      return true;
+    } catch (StepFailedException e) {
+      log.warn("{} did not confirm step {} of the handover: {}.", member, what, e.getMessage());
+      return false;
+    }
+  }
+
+  boolean canLead(String member) {
+    Facts.Peer peer = facts().peer(member);
+    return peer != null
+        ? peer.canLead()
+        : member.equals(self())
+            && !handovers.settings().witness()
+            && !facts().local().maintenance();
+  }
+
+  boolean isMarked(String member) {
+    return readinessOf(member).readinessFor(MemberReadiness.HANDOVER).isProblem();
+  }
+
+  MemberReadiness readinessOf(String member) {
+    Facts facts = facts();
+    Facts.Peer peer = facts.peer(member);
+    return peer == null ? facts.local().readiness() : peer.readiness();
+  }
+
+  private Facts facts() {
+    return handovers.collector().collectForPlannedHandover();
+  }
+
+  @Nullable String leader() {
+    return handovers.raft().status().leader();
+  }
+
+  String self() {
+    return handovers.settings().self();
+  }
+
+  long now() {
+    return handovers.collector().now();
+  }
+
+  /** A request to a member or a leadership transfer failed. The message is for operators. */
+  static final class StepFailedException extends Exception {
+    private static final long serialVersionUID = 1L;
+
+    StepFailedException(String message) {
+      super(message);
+    }
   }
 }

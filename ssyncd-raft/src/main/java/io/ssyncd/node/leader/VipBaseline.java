@@ -36,7 +36,7 @@ final class VipBaseline {
 
   private final ReplicatedLog raft;
   private final ProbeRunner runner;
-  private final HandoverObserver observer;
+  private final HandoverRun run;
   private final List<Probe> all;
 
   /** The response time of each probe that passed, by prober and probe name. */
@@ -45,10 +45,10 @@ final class VipBaseline {
   /** Why a probe did not pass, by its name. */
   private final Map<String, String> causes = new HashMap<>();
 
-  VipBaseline(ReplicatedLog raft, ProbeRunner runner, HandoverObserver observer) {
+  VipBaseline(ReplicatedLog raft, ProbeRunner runner, HandoverRun run) {
     this.raft = raft;
     this.runner = runner;
-    this.observer = observer;
+    this.run = run;
     this.all = runner.probes();
   }
 
@@ -61,18 +61,18 @@ final class VipBaseline {
         all.stream().map(Probe::timeout).max(Comparator.naturalOrder()).orElse(Duration.ZERO);
     List<Map.Entry<String, CompletableFuture<List<ProbeResult>>>> pending = new ArrayList<>();
     int attemptsLeft = all.isEmpty() ? 0 : ATTEMPTS;
-    long nextAttemptAt = observer.now();
+    long nextAttemptAt = run.now();
     while (attemptsLeft > 0 || !pending.isEmpty()) {
-      if (attemptsLeft > 0 && observer.now() >= nextAttemptAt) {
+      if (attemptsLeft > 0 && run.now() >= nextAttemptAt) {
         attemptsLeft--;
-        nextAttemptAt = observer.now() + ATTEMPT_INTERVAL;
+        nextAttemptAt = run.now() + ATTEMPT_INTERVAL;
         for (var member : raft.members()) {
           if (member.reachable() && !member.name().equals(holder)) {
             pending.add(Map.entry(member.name(), runner.probeVip(member.name(), all, timeout)));
           }
         }
       }
-      observer.pause();
+      run.pause();
       for (var ended : pending.stream().filter(each -> each.getValue().isDone()).toList()) {
         pending.remove(ended);
         ended.getValue().join().forEach(result -> add(ended.getKey(), result));
