@@ -10,11 +10,8 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteReport.Result;
 import io.ssyncd.node.WriteRequest;
-import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.base.Proposer;
-import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.FeedWriter;
@@ -55,13 +52,11 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
 
   private final MemberRuntime runtime;
   private final NodeConfig config;
-  private final Proposer proposer;
+  private final Cluster cluster;
   private final ReplicatedLog raft;
   private final TableView replicatedView;
   private final TableView lastKnownView;
-  private final LastKnownReplica lastKnown;
   private final LocalFeedRegistry feeds;
-  private final ReplicaFreshness freshness;
   private final Supplier<@Nullable LeaderTerm> leaderTerms;
   private final Runnable onLastKnownWritten;
   private final TaskQueue tasks;
@@ -83,7 +78,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     this.runtime = context.runtime();
     this.tasks = new TaskQueue(context.runtime(), "this member", "ssyncd-operator");
     this.config = context.config();
-    this.proposer = cluster.proposer;
+    this.cluster = cluster;
     this.raft = context.raft();
     this.replicatedView =
         new ClockAdjustedTableView(context.runtime(), context.table(), leaderClockAheadMs);
@@ -91,9 +86,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     this.lastKnownView =
         ClockAdjustedTableView.ofLastKnown(
             context.runtime(), cluster.lastKnown::current, leaderClockAheadMs);
-    this.lastKnown = cluster.lastKnown;
     this.feeds = feeds;
-    this.freshness = cluster.freshness;
     this.leaderTerms = leaderTerms;
     this.onLastKnownWritten = onLastKnownWritten;
   }
@@ -115,7 +108,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private CompletableFuture<WriteReport> submit(WriteRequest request, Runnable onFullRestore) {
     WriteCommandReportBuilder reportBuilder =
         new WriteCommandReportBuilder(
-            runtime, request, config.name(), raft, viewFor(request), freshness);
+            runtime, request, config.name(), raft, viewFor(request), cluster.freshness);
     return tasks
         .submit(CancellableTask.of(() -> executeWriteRequest(reportBuilder, onFullRestore)))
         .result()
@@ -269,7 +262,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private boolean tryLoadLastKnownReplica(WriteCommandReportBuilder reportBuilder)
       throws InterruptedException {
     try {
-      if (lastKnown.loadIfNeeded()) {
+      if (cluster.lastKnown.loadIfNeeded()) {
         // The log also says which farms an operator has started or stopped.
         runtime.await(feeds.reconcileEndpointsAsync());
       }
@@ -284,7 +277,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private boolean awaitReadBarrier(WriteCommandReportBuilder reportBuilder)
       throws InterruptedException {
     try {
-      proposer.awaitReadBarrier();
+      cluster.proposer.awaitReadBarrier();
       return true;
     } catch (LogUnavailableException e) {
       reportBuilder.addError(

@@ -1,10 +1,7 @@
 package io.ssyncd.node.leader;
 
-import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.base.NodeTuning;
-import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.ClockChangeTimestampConverter;
 import io.ssyncd.node.clock.LeaderClockOffset;
@@ -19,10 +16,8 @@ import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.ingest.RecordLimiter;
-import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.table.SessionTable;
 import java.util.concurrent.CompletableFuture;
 
@@ -32,16 +27,12 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class LeaderTermComponentFactory {
   private final MemberRuntime runtime;
-  private final NodeConfig config;
-  private final NodeTuning tuning;
+  private final Cluster cluster;
+  private final MemberContext context;
   private final NodeLoop loop;
-  private final NodeLoop ingestThread;
-  private final Proposer proposer;
   private final SessionTable table;
   private final RecordLimiter limits;
-  private final RollingUpgradeGate gate;
   private final LocalFeedRegistry feeds;
-  private final ClusterServiceRegistry services;
   private final LeaderClockOffset clock;
   private final ProposalQueue proposals;
   private final IngestCounters ingested = new IngestCounters();
@@ -57,16 +48,12 @@ public final class LeaderTermComponentFactory {
       LocalFeedRegistry feeds,
       LeaderClockOffset clock) {
     this.runtime = context.runtime();
-    this.config = context.config();
-    this.tuning = context.tuning();
+    this.cluster = cluster;
+    this.context = context;
     this.loop = context.loop();
-    this.ingestThread = context.threads().ingest();
-    this.proposer = cluster.proposer;
     this.table = context.table();
     this.limits = limits;
-    this.gate = cluster.gate;
     this.feeds = feeds;
-    this.services = cluster.services;
     this.clock = clock;
     this.proposals =
         new ProposalQueue(
@@ -91,13 +78,13 @@ public final class LeaderTermComponentFactory {
         new IngestBatcher(
             runtime,
             leaderTerm,
-            config.name(),
-            proposer,
+            context.name(),
+            cluster.proposer,
             limits,
-            gate,
-            ingestThread,
-            tuning,
-            config.commitInterval(),
+            cluster.gate,
+            context.threads().ingest(),
+            context.tuning(),
+            context.config().commitInterval(),
             ingested,
             why -> loop.execute(() -> promotion.onIngestFailed(leaderTerm, why)),
             intake -> loop.execute(() -> resyncAfterQueueOverflow(promotion, intake)));
@@ -123,8 +110,8 @@ public final class LeaderTermComponentFactory {
             loop);
     return new LeaderFeeds(
         runtime,
-        config.promotion().write(),
-        config.promotion().deadline(),
+        context.config().promotion().write(),
+        context.config().promotion().deadline(),
         ingest,
         new ForwardedRecordMerger(
             runtime, table, ClockAdjustedTableView.createForLeader(runtime, table), feeds, ingest),
@@ -136,7 +123,7 @@ public final class LeaderTermComponentFactory {
                 leaderTerm,
                 ingest,
                 loop,
-                tuning,
+                context.tuning(),
                 table,
                 rebase,
                 promotion::advancePromotion),
@@ -145,7 +132,7 @@ public final class LeaderTermComponentFactory {
 
   /** The future completes when the cluster services, such as file sets, are ready. */
   CompletableFuture<Void> startServices(LeaderTerm leaderTerm) {
-    return services.notifyAllServicesOfPromotion(leaderTerm);
+    return cluster.services.notifyAllServicesOfPromotion(leaderTerm);
   }
 
   private static void resyncAfterQueueOverflow(LeaderPromotion promotion, FeedIntake intake) {

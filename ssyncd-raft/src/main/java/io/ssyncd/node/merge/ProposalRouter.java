@@ -4,7 +4,6 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.node.base.LastKnownReplica;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
@@ -26,7 +25,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -45,10 +43,9 @@ public final class ProposalRouter implements ProposalChannel {
   private final String self;
   private final ReplicatedLog raft;
   private final SessionTable table;
-  private final LastKnownReplica lastKnown;
+  private final Cluster cluster;
   private final TableView localTimeState;
   private final LongSupplier aheadMs;
-  private final BooleanSupplier caughtUp;
   private final LocalFeedRegistry feeds;
   private final ProposalQueue queue;
 
@@ -67,11 +64,10 @@ public final class ProposalRouter implements ProposalChannel {
     this.self = context.name();
     this.raft = context.raft();
     this.table = context.table();
-    this.lastKnown = cluster.lastKnown;
+    this.cluster = cluster;
     this.localTimeState =
         ClockAdjustedTableView.ofLastKnown(context.runtime(), cluster.lastKnown::current, aheadMs);
     this.aheadMs = aheadMs;
-    this.caughtUp = cluster.startup::isCaughtUp;
     this.feeds = feeds;
     this.queue = queue;
   }
@@ -99,20 +95,20 @@ public final class ProposalRouter implements ProposalChannel {
 
   @Override
   public boolean isCaughtUp() {
-    return caughtUp.getAsBoolean();
+    return cluster.startup.isCaughtUp();
   }
 
   @Override
   public boolean loadLastKnownState() throws InterruptedException {
     try {
-      if (lastKnown.loadIfNeeded()) {
+      if (cluster.lastKnown.loadIfNeeded()) {
         // The log also says which farms an operator has started or stopped.
         var unused = feeds.reconcileEndpointsAsync();
       }
     } catch (IOException e) {
       log.debug("The Raft log cannot be read yet: {}", e.toString());
     }
-    return lastKnown.isComplete();
+    return cluster.lastKnown.isComplete();
   }
 
   @Override

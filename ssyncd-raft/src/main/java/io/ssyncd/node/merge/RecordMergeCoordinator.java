@@ -13,7 +13,6 @@ import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
@@ -65,8 +64,7 @@ public final class RecordMergeCoordinator implements TableListener {
   /** Whether all members support stable Pound service IDs in session keys. */
   private final BooleanSupplier readsLabels;
 
-  private final BooleanSupplier caughtUp;
-  private final LocalVipMonitor vipMonitor;
+  private final Cluster cluster;
   private final Supplier<@Nullable LeaderFeeds> leading;
   private final MemberContext.Threads threads;
 
@@ -99,8 +97,7 @@ public final class RecordMergeCoordinator implements TableListener {
         ClockAdjustedTableView.ofLastKnown(context.runtime(), cluster.lastKnown::current, aheadMs);
     this.aheadMs = aheadMs;
     this.readsLabels = () -> cluster.gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
-    this.caughtUp = cluster.startup::isCaughtUp;
-    this.vipMonitor = cluster.vipMonitor;
+    this.cluster = cluster;
     this.leading = leading;
     this.threads = context.threads();
   }
@@ -120,7 +117,7 @@ public final class RecordMergeCoordinator implements TableListener {
               this::scheduleForwarding);
       forwarders.put(local.feed(), forwarder);
       local.changeForwardingSwitch().setForwardingQueue(forwarder);
-      local.changeForwardingSwitch().tick(vipMonitor.vipWatch());
+      local.changeForwardingSwitch().tick(cluster.vipMonitor.vipWatch());
     }
   }
 
@@ -137,12 +134,12 @@ public final class RecordMergeCoordinator implements TableListener {
    * several times a second, and when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
-    if (vipMonitor.vipWatch().mayHoldVip()) {
+    if (cluster.vipMonitor.vipWatch().mayHoldVip()) {
       vipSeenNanos = runtime.nanoTime();
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
-        local.changeForwardingSwitch().tick(vipMonitor.vipWatch());
+        local.changeForwardingSwitch().tick(cluster.vipMonitor.vipWatch());
       }
     }
   }
@@ -157,7 +154,7 @@ public final class RecordMergeCoordinator implements TableListener {
     sendScheduled.set(false);
     Duration vipGone = timeSinceThisHostHeldVip();
     // Until its replica has caught up, this member cannot tell which records are provisional.
-    String leader = caughtUp.getAsBoolean() ? raft.status().leader() : null;
+    String leader = cluster.startup.isCaughtUp() ? raft.status().leader() : null;
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
       waiting |= forwarder.enqueueEligibleRecords(vipGone);
@@ -173,7 +170,7 @@ public final class RecordMergeCoordinator implements TableListener {
   }
 
   private Duration timeSinceThisHostHeldVip() {
-    if (vipMonitor.vipWatch().mayHoldVip()) {
+    if (cluster.vipMonitor.vipWatch().mayHoldVip()) {
       return Duration.ZERO;
     }
     Long seen = vipSeenNanos;
@@ -222,7 +219,7 @@ public final class RecordMergeCoordinator implements TableListener {
    * the VIP has arrived.
    */
   private void onLocalRecordQueuedForForwarding() {
-    if (vipMonitor.vipWatch().mayHoldVip()) {
+    if (cluster.vipMonitor.vipWatch().mayHoldVip()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
       threads.vipPoller().execute(this::pollVipAndScheduleForwarding);
@@ -239,7 +236,7 @@ public final class RecordMergeCoordinator implements TableListener {
                   vipPollScheduled.set(false);
                   scheduleForwarding();
                 });
-    vipMonitor.poll();
+    cluster.vipMonitor.poll();
     scheduleForwarding();
   }
 

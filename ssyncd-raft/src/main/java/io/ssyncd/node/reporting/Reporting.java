@@ -77,14 +77,14 @@ public final class Reporting {
     changes =
         new NodeStateChangeNotifier(
             context,
-            promotion::snapshot,
+            promotion,
             Duration.ofMillis(leadership.settings.minOutage()),
             extensions.listeners());
     publisher =
         new MemberStatusPublisher(
             context,
             cluster,
-            promotion::snapshot,
+            promotion,
             feeds,
             leadership.controller,
             warnings,

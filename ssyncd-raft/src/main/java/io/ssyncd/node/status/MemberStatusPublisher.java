@@ -14,11 +14,7 @@ import io.ssyncd.node.leader.LeadershipController;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
-import io.ssyncd.node.members.ReplicaConsistencyChecker;
-import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
-import io.ssyncd.node.service.ClusterServiceRegistry;
-import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.session.Bytes;
 import java.util.Arrays;
 import java.util.Map;
@@ -26,7 +22,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -40,12 +35,9 @@ public final class MemberStatusPublisher {
       MemberStatusPublisher.class.getPackage().getImplementationVersion();
 
   private final ReplicatedLog raft;
-  private final Supplier<LeaderPromotion.Snapshot> promotion;
+  private final LeaderPromotion promotion;
   private final LocalFeedRegistry feeds;
-  private final LocalVipMonitor vipMonitor;
-  private final ReplicaConsistencyChecker digests;
-  private final RollingUpgradeGate gate;
-  private final ClusterServiceRegistry services;
+  private final Cluster cluster;
   private final LeadershipController leadership;
   private final PostPurgeLogCompactor purged;
   private final WarningRegistry warnings;
@@ -57,7 +49,7 @@ public final class MemberStatusPublisher {
   public MemberStatusPublisher(
       MemberContext context,
       Cluster cluster,
-      Supplier<LeaderPromotion.Snapshot> promotion,
+      LeaderPromotion promotion,
       LocalFeedRegistry feeds,
       LeadershipController leadership,
       WarningRegistry warnings,
@@ -67,10 +59,7 @@ public final class MemberStatusPublisher {
     this.raft = context.raft();
     this.promotion = promotion;
     this.feeds = feeds;
-    this.vipMonitor = cluster.vipMonitor;
-    this.digests = cluster.digests;
-    this.gate = cluster.gate;
-    this.services = cluster.services;
+    this.cluster = cluster;
     this.leadership = leadership;
     this.warnings = warnings;
     this.purged = purged;
@@ -89,21 +78,21 @@ public final class MemberStatusPublisher {
     publish(
         new MemberStatusMessage(
             raft.status().appliedIndex(),
-            promotion.get().state(),
-            vipMonitor.vipWatch().holdsVip(),
+            promotion.snapshot().state(),
+            cluster.vipMonitor.vipWatch().holdsVip(),
             leadership.lastDecision().unreplicated(),
             startedMs,
             FarmHealth.of(readiness),
             configurationDigests(),
             purged.lastCompletedPurgeIndex(),
-            digests.ownDigest(),
-            gate.supportedFormats(),
+            cluster.digests.ownDigest(),
+            cluster.gate.supportedFormats(),
             backendStatesByFarm(),
-            services.statusMessagesByServiceCode(),
+            cluster.services.statusMessagesByServiceCode(),
             readiness,
             monitor.probes().statusField(),
             availableHostFeatures(),
-            vipMonitor.keepalivedReport(),
+            cluster.vipMonitor.keepalivedReport(),
             RELEASE,
             warnings.faultReport(),
             leadership.localFacts().hasRecords(),
@@ -136,7 +125,7 @@ public final class MemberStatusPublisher {
         new MemberStatusMessage(
             message.appliedIndex(),
             message.state(),
-            vipMonitor.vipWatch().holdsVip(),
+            cluster.vipMonitor.vipWatch().holdsVip(),
             message.servedWithoutQuorum(),
             startedMs,
             FarmHealth.of(readiness),

@@ -9,7 +9,6 @@ import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.List;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -24,7 +23,7 @@ public final class NodeStateChangeNotifier {
 
   private final MemberRuntime runtime;
   private final ReplicatedLog raft;
-  private final Supplier<LeaderPromotion.Snapshot> promotion;
+  private final LeaderPromotion promotion;
   private final Duration quorumGracePeriod;
   private final List<NodeChange.Listener> listeners;
   private @Nullable NodeState reportedState;
@@ -37,7 +36,7 @@ public final class NodeStateChangeNotifier {
    */
   public NodeStateChangeNotifier(
       MemberContext context,
-      Supplier<LeaderPromotion.Snapshot> promotion,
+      LeaderPromotion promotion,
       Duration quorumGracePeriod,
       List<NodeChange.Listener> listeners) {
     this.runtime = context.runtime();
@@ -53,7 +52,7 @@ public final class NodeStateChangeNotifier {
    * FOLLOWER to ELECTED. Call after every state transition.
    */
   public void notifyIfStateChanged() {
-    NodeState now = promotion.get().state();
+    NodeState now = promotion.snapshot().state();
     NodeState before = reportedState;
     if (now != before) {
       reportedState = now;
@@ -80,7 +79,7 @@ public final class NodeStateChangeNotifier {
   }
 
   private void notifyListeners(NodeChange.What what, @Nullable NodeState previous) {
-    LeaderPromotion.Snapshot view = promotion.get();
+    LeaderPromotion.Snapshot view = promotion.snapshot();
     LogStatus status = raft.status();
     NodeChange change =
         new NodeChange(
