@@ -4,24 +4,26 @@
  *
  * <p>An embedding program supplies a {@link io.ssyncd.node.SessionSource} and a {@link
  * io.ssyncd.node.SessionSink}. The subpackages are internal, except for {@code diff} and {@code
- * history}. Each of these subpackages depends only on those listed before it:
+ * history}.
+ *
+ * <h2>Parts</h2>
+ *
+ * <p>A member consists of six parts. Each wires its own components, and uses only the parts listed
+ * before it:
  *
  * <ul>
- *   <li>{@code runtime}: clocks, threads and random IDs
- *   <li>{@code base}: proposals, the data directory and leadership fencing
- *   <li>{@code readiness}: ranking of members, and when a leader transfers leadership
- *   <li>{@code vip}: VIP detection through the kernel and keepalived
- *   <li>{@code members}: member status messages
- *   <li>{@code probe}: probes of the path that clients use
- *   <li>{@code service}: additional state machines
- *   <li>{@code ingest}: batching of local changes
- *   <li>{@code clock}: the ages of entries in kernel tables
- *   <li>{@code feed}: the operation of sources and sinks
- *   <li>{@code leader}: promotion, the leader's lease and leadership transfer
- *   <li>{@code admin}: operator commands
- *   <li>{@code status}: status for operators, other members and keepalived
- *   <li>{@code lifecycle}: assembly, periodic tasks and shutdown
+ *   <li>{@code cluster}: the other members ({@code members}), the VIP's location ({@code vip}),
+ *       additional state machines ({@code service}) and proposals
+ *   <li>{@code replication}: sources and sinks ({@code feed}), promotion, batching ({@code
+ *       ingest}), forwarding ({@code merge}) and clock offsets ({@code clock})
+ *   <li>{@code health}: readiness, probes ({@code probe}) and keepalived's track file
+ *   <li>{@code admin}: operators' commands
+ *   <li>{@code leadership}: the rules ({@code policy}), the lease and handovers ({@code leader})
+ *   <li>{@code reporting}: status, warnings and the member status message ({@code status})
  * </ul>
+ *
+ * <p>{@code lifecycle} orders their start-up, events and shutdown. All parts share {@code runtime},
+ * which supplies clocks, threads and random IDs, and {@code base}.
  *
  * <p>All promotion and feed state is confined to the thread {@code ssyncd-node-NAME}, which never
  * blocks. One further thread encodes and proposes batches, one queries the operating system, and

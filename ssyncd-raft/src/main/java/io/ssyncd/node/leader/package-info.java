@@ -1,7 +1,8 @@
 /**
  * Handles leadership: the promotion of a new leader, its lease, and leadership transfers. Internal
- * API. Start with {@link LeaderPromotion} and {@link LeadershipController}. The rules for transfers
- * are in {@link io.ssyncd.node.policy.LeadershipPolicy}.
+ * API. The replication part owns {@link LeaderPromotion}, and the leadership part owns {@link
+ * LeadershipController}. The rules for transfers are in {@link
+ * io.ssyncd.node.policy.LeadershipPolicy}.
  *
  * <h2>Start and end of leadership</h2>
  *

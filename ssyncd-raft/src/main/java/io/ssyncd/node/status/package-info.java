@@ -1,6 +1,6 @@
 /**
  * Reports this member's state to operators, to the other members and to keepalived. Internal API.
- * Start with {@link NodeStatusAssembler}.
+ * Start with {@link NodeStatusAssembler} and {@link WarningRegistry}.
  */
 @NullMarked
 package io.ssyncd.node.status;
