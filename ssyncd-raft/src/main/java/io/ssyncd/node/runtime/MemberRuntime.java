@@ -73,7 +73,7 @@ public interface MemberRuntime {
 
   /** Completes the future with a value unless it completes in time. Returns it. */
   <T extends @Nullable Object> CompletableFuture<T> completeOnTimeout(
-      CompletableFuture<T> future, T value, Duration timeout);
+      CompletableFuture<T> future, @Nullable T value, Duration timeout);
 
   void sleep(Duration duration) throws InterruptedException;
 

@@ -140,7 +140,7 @@ final class SystemRuntime implements MemberRuntime {
 
   @Override
   public <T extends @Nullable Object> CompletableFuture<T> completeOnTimeout(
-      CompletableFuture<T> future, T value, Duration timeout) {
+      CompletableFuture<T> future, @Nullable T value, Duration timeout) {
     return future.completeOnTimeout(value, nanos(timeout), TimeUnit.NANOSECONDS);
   }
 
