@@ -8,8 +8,13 @@ import io.ssyncd.haproxy.override.OverrideKind;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.nft.MapGlobs;
+import io.ssyncd.source.settings.CommonKindSettings;
+import io.ssyncd.source.settings.Reload;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -39,49 +44,126 @@ public final class HaproxySection {
       Pattern.compile(
           "(localhost|\\d{1,3}(?:\\.\\d{1,3}){3}|\\[[\\p{XDigit}:.]+]):([1-9]\\d{0,4})");
 
+  public static final SettingGroup SETTINGS = new SettingGroup("haproxy", Reload.REPLICATION);
+
+  private static final Setting<Boolean> ENABLED =
+      SETTINGS.add(
+          CommonKindSettings.ENABLED, "Chooses whether to replicate HAProxy's stick tables.");
+  private static final Setting<SocketAddress> PEER =
+      SETTINGS.add(
+          Setting.text("peer", DEFAULT_PEER).map(HaproxySection::parseAddress),
+          "Sets the address to which the peers section of the local HAProxy binds: the path of a"
+              + " Unix socket, or IP:PORT in quotes.");
+  private static final Setting<Optional<String>> PEER_NAME =
+      SETTINGS.add(
+          Setting.optionalText("name").withType("peer name").withDefaultText("the host name"),
+          "Sets the local HAProxy's peer name, which is localpeer in haproxy.cfg.");
+  private static final Setting<List<String>> TABLES =
+      SETTINGS.add(
+          patterns("tables", "*"),
+          "Lists glob patterns for the stick tables to replicate. A table has the name of its"
+              + " backend or frontend, and a table that is declared in the peers section is named"
+              + " /NAME. The default selects all tables of the section.");
+  private static final Setting<List<String>> SUMMED_TABLES =
+      SETTINGS.add(
+          patterns("summed-tables"),
+          "Lists glob patterns for the stick tables whose counters and rates are summed across the"
+              + " balancers. Each needs a table NAME.others for the sum of the other balancers."
+              + " Neither table is replicated, whatever haproxy.tables selects.");
+  private static final Setting<String> MODE =
+      SETTINGS.add(
+          Setting.text("mode", ACTIVE_STANDBY).withType(ACTIVE_STANDBY + " or " + ACTIVE_ACTIVE),
+          "Chooses whether only the leader serves clients (active-standby), or all balancers serve"
+              + " at once (active-active). Set the same mode on all balancers.");
+  private static final Setting<Optional<SocketAddress>> ADMIN_SOCKET =
+      SETTINGS.add(
+          Setting.text("admin-socket", "")
+              .withType("path or IP:PORT")
+              .map(HaproxySection::parseAddress)
+              .optional(),
+          "Sets the address of a stats socket with level admin, in the same form as haproxy.peer."
+              + " ssyncd uses it to compare the balancers' servers, to restore server IDs and to"
+              + " end the hold.");
+  private static final Setting<List<String>> PER_HOST_ADDRESSES =
+      SETTINGS.add(
+          patterns("per-host-addresses"),
+          "Lists glob patterns for the backends whose servers have different addresses on each"
+              + " balancer on purpose. Their servers' names and health are still compared.");
+  private static final Setting<List<String>> IGNORE_HEALTH =
+      SETTINGS.add(
+          patterns("ignore-health"),
+          "Lists glob patterns for the backends whose health is not compared between the balancers."
+              + " Such a backend never withdraws a balancer or moves the VIP, unless a probe"
+              + " depends on it.");
+
+  static {
+    OverrideKind.all().forEach(kind -> SETTINGS.add(overrideSetting(kind), kind.settingHelpText()));
+  }
+
+  private static final Setting<Duration> INTERVAL =
+      SETTINGS.add(
+          Setting.duration(
+              "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
+          "Sets how long changes to an entry's counters and rates are collected before they are"
+              + " replicated. A new entry, server or tag is replicated at once.");
+  private static final Setting<Integer> REFRESH_PERCENT =
+      SETTINGS.add(
+          Setting.integer("refresh-percent", 10, 1, 50),
+          "Sets how far an entry's last use must advance, as a percentage of the table's expire"
+              + " time, before ssyncd replicates the new time. This reduces replication traffic for"
+              + " busy clients.");
+
+  static {
+    SETTINGS.add(
+        CommonKindSettings.MAX_ENTRIES,
+        "Sets the maximum number of stick-table entries in the cluster. Further entries are not"
+            + " replicated.");
+    SETTINGS.add(
+        CommonKindSettings.STANDBY_SYNC,
+        "Chooses when a follower writes replicated entries to its HAProxy: as they arrive"
+            + " (continuous), or after the member is elected leader (on-promotion).");
+    SETTINGS.add(
+        CommonKindSettings.standbySyncInterval(Kind.HAPROXY),
+        "Sets how long a follower pauses between two batches of entries that it writes to its"
+            + " HAProxy. With 0, the follower writes each entry as soon as it is committed.");
+  }
+
   private HaproxySection() {}
 
   /** Reads the section, and records errors in it. */
   public static HaproxyEndpoints read(KindSettings section, int maxEntries, Path dataDirectory) {
-    SocketAddress peer = readAddress(section, "peer", section.string("peer", DEFAULT_PEER));
-    SocketAddress adminSocket =
-        section
-            .string("admin-socket")
-            .map(text -> readAddress(section, "admin-socket", text))
-            .orElse(null);
-    if (peer.equals(adminSocket) && section.has("peer")) {
-      section.wrong(
-          "admin-socket", "must be HAProxy's stats socket, not the address of haproxy.peer");
+    SocketAddress peer = PEER.read(section);
+    SocketAddress adminSocket = ADMIN_SOCKET.read(section).orElse(null);
+    if (peer.equals(adminSocket) && PEER.isSet(section)) {
+      ADMIN_SOCKET.reject(
+          section, "must be HAProxy's stats socket, not the address of haproxy.peer");
     }
-    List<String> tables = readPatterns(section, "tables", List.of("*"));
-    if (tables.isEmpty() && section.bool("enabled", false)) {
-      section.wrong("tables", "must not be empty; remove it to replicate all tables");
+    List<String> tables = TABLES.read(section);
+    if (tables.isEmpty() && ENABLED.read(section)) {
+      TABLES.reject(section, "must not be empty; remove it to replicate all tables");
     }
-    List<String> summedTables = readPatterns(section, "summed-tables", List.of());
+    List<String> summedTables = SUMMED_TABLES.read(section);
     if (summedTables.stream().anyMatch(each -> each.endsWith(HaproxyConfig.OTHERS_SUFFIX))) {
-      section.wrong("summed-tables", "must list NAME only; ssyncd writes the sums to NAME.others");
+      SUMMED_TABLES.reject(section, "must list NAME only; ssyncd writes the sums to NAME.others");
     }
-    String mode = section.string("mode", ACTIVE_STANDBY);
+    String mode = MODE.read(section);
     boolean activeActive = mode.equals(ACTIVE_ACTIVE);
     if (!activeActive && !mode.equals(ACTIVE_STANDBY)) {
-      section.wrong("mode", "must be " + ACTIVE_STANDBY + " or " + ACTIVE_ACTIVE);
+      MODE.reject(section, "must be " + ACTIVE_STANDBY + " or " + ACTIVE_ACTIVE);
     }
-    Optional<String> name = section.string("name");
+    Optional<String> name = PEER_NAME.read(section);
     if (name.isPresent() && !NAME.matcher(name.get()).matches()) {
-      section.wrong("name", "must be HAProxy's localpeer, which contains no spaces");
+      PEER_NAME.reject(section, "must be HAProxy's localpeer, which contains no spaces");
     }
-    MapGlobs perHostAddresses =
-        new MapGlobs(readPatterns(section, "per-host-addresses", List.of()));
+    MapGlobs perHostAddresses = new MapGlobs(PER_HOST_ADDRESSES.read(section));
     List<OverrideConfig> overrides = new ArrayList<>();
     for (OverrideKind kind : OverrideKind.all()) {
-      String key = kind.settingKey();
-      List<String> patterns =
-          kind.allowsBlanksInNames()
-              ? section.strings(key, List.of())
-              : readPatterns(section, key, List.of());
+      Setting<List<String>> setting = overrideSetting(kind);
+      List<String> patterns = setting.read(section);
       if (!patterns.isEmpty() && adminSocket == null) {
-        section.wrong(
-            key, "needs haproxy.admin-socket, through which ssyncd reads and writes the changes");
+        setting.reject(
+            section,
+            "needs haproxy.admin-socket, through which ssyncd reads and writes the changes");
       } else if (!patterns.isEmpty() && adminSocket != null) {
         overrides.add(
             new OverrideConfig(
@@ -102,26 +184,34 @@ public final class HaproxySection {
             new MapGlobs(summedTables),
             activeActive,
             perHostAddresses,
-            new MapGlobs(readPatterns(section, "ignore-health", List.of())),
-            section.duration(
-                "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
-            section.integer("refresh-percent", 10, 1, 50),
+            new MapGlobs(IGNORE_HEALTH.read(section)),
+            INTERVAL.read(section),
+            REFRESH_PERCENT.read(section),
             maxEntries,
             HostClock.system()),
         overrides,
         dataDirectory);
   }
 
-  private static List<String> readPatterns(
-      KindSettings section, String key, List<String> fallback) {
-    List<String> patterns = section.strings(key, fallback);
+  private static Setting<List<String>> overrideSetting(OverrideKind kind) {
+    return kind.allowsBlanksInNames()
+        ? Setting.list(kind.settingKey())
+        : patterns(kind.settingKey());
+  }
+
+  private static Setting<List<String>> patterns(String name, String... fallback) {
+    return Setting.list(name, fallback).map(HaproxySection::checkPatterns);
+  }
+
+  private static List<String> checkPatterns(
+      KindSettings section, String key, List<String> patterns) {
     if (!patterns.stream().allMatch(NAME.asMatchPredicate())) {
       section.wrong(key, "must list each name or pattern separately, without spaces");
     }
     return patterns;
   }
 
-  private static SocketAddress readAddress(KindSettings section, String key, String value) {
+  private static SocketAddress parseAddress(KindSettings section, String key, String value) {
     String text = value.strip().replaceFirst("^(unix|ipv4|ipv6)@", "");
     Matcher tcp = TCP_ADDRESS.matcher(text);
     String cause = "";
@@ -148,7 +238,8 @@ public final class HaproxySection {
     try {
       return Files.readAllLines(Path.of("/proc/sys/kernel/hostname")).get(0);
     } catch (IOException e) {
-      section.wrong("name", "must be set, because the host name cannot be read: " + e.getMessage());
+      PEER_NAME.reject(
+          section, "must be set, because the host name cannot be read: " + e.getMessage());
       return "";
     }
   }

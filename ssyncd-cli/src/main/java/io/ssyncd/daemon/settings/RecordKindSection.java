@@ -1,11 +1,11 @@
 package io.ssyncd.daemon.settings;
 
-import io.ssyncd.node.NodeConfig.Limits;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.source.settings.CommonKindSettings;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,9 +35,6 @@ record RecordKindSection(
     boolean continuousStandbySync,
     Map<Feed, Boolean> standbySyncOverrides,
     Duration standbySyncInterval) {
-  private static final int MAX_RECORDS_LIMIT = 50_000_000;
-  private static final Duration MAX_STANDBY_SYNC_INTERVAL = Duration.ofHours(1);
-
   static RecordKindSection read(Kind kind, ConfigSection section) {
     return kind.isProxy()
         ? readPoundSection(kind, section)
@@ -49,7 +46,7 @@ record RecordKindSection(
    * key {@code enabled}. An explicit {@code false} is deliberate and causes no warning.
    */
   static Optional<Warning> warningIfImplicitlyDisabled(Kind kind, ConfigSection section) {
-    if (kind.isProxy() || !section.present() || section.has("enabled")) {
+    if (kind.isProxy() || !section.present() || CommonKindSettings.ENABLED.isSet(section)) {
       return Optional.empty();
     }
     return Optional.of(
@@ -66,39 +63,29 @@ record RecordKindSection(
       try {
         Feed feed = Feed.of(new Scope(kind, name));
         feeds.add(feed);
-        ConfigSection farm = farms.section(name);
-        if (farm.has("materialise")) {
-          standbySyncOverrides.put(feed, StandbySyncMode.read(farm) == StandbySyncMode.CONTINUOUS);
-        }
+        CommonKindSettings.FARM_STANDBY_SYNC
+            .read(farms.section(name))
+            .ifPresent(continuous -> standbySyncOverrides.put(feed, continuous));
       } catch (IllegalArgumentException e) {
         farms.wrong(name, "is not a valid farm name: " + e.getMessage());
       }
     }
     return new RecordKindSection(
         feeds,
-        section.integer("max-sessions", 2_000_000, 1, MAX_RECORDS_LIMIT),
-        StandbySyncMode.read(section) == StandbySyncMode.CONTINUOUS,
+        CommonKindSettings.MAX_SESSIONS.read(section),
+        CommonKindSettings.STANDBY_SYNC.read(section),
         standbySyncOverrides,
-        readStandbySyncInterval(kind, section));
+        CommonKindSettings.standbySyncInterval(kind).read(section));
   }
 
   private static RecordKindSection readKernelRecordsSection(Kind kind, ConfigSection section) {
     return new RecordKindSection(
-        section.bool("enabled", /* fallback= */ false)
+        CommonKindSettings.ENABLED.read(section)
             ? List.of(new Feed(kind, Feed.ALL_TABLES))
             : List.of(),
-        section.integer("max-entries", Limits.MAX_RECORDS, 1, MAX_RECORDS_LIMIT),
-        StandbySyncMode.read(section) == StandbySyncMode.CONTINUOUS,
+        CommonKindSettings.MAX_ENTRIES.read(section),
+        CommonKindSettings.STANDBY_SYNC.read(section),
         Map.of(),
-        readStandbySyncInterval(kind, section));
-  }
-
-  private static Duration readStandbySyncInterval(Kind kind, ConfigSection section) {
-    boolean writtenOnCommit = kind.isWrittenOnCommit();
-    return section.duration(
-        "materialise-interval",
-        writtenOnCommit ? Duration.ZERO : Duration.ofSeconds(1),
-        writtenOnCommit ? Duration.ZERO : Duration.ofMillis(50),
-        MAX_STANDBY_SYNC_INTERVAL);
+        CommonKindSettings.standbySyncInterval(kind).read(section));
   }
 }

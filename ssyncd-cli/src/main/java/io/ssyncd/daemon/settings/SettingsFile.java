@@ -18,6 +18,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.source.settings.CommonKindSettings;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -284,10 +285,10 @@ public final class SettingsFile {
     RecordKindSection haproxy = Objects.requireNonNull(kinds.get(Kind.HAPROXY));
     String reason = " with mode = active-active, because every balancer needs new entries at once";
     if (!haproxy.continuousStandbySync()) {
-      section.wrong("materialise", "must be continuous" + reason);
+      CommonKindSettings.STANDBY_SYNC.reject(section, "must be continuous" + reason);
     }
     if (!haproxy.standbySyncInterval().isZero()) {
-      section.wrong("materialise-interval", "must be 0" + reason);
+      CommonKindSettings.standbySyncInterval(Kind.HAPROXY).reject(section, "must be 0" + reason);
     }
     List<String> others =
         kinds.keySet().stream()

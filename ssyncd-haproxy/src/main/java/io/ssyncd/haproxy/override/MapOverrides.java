@@ -14,6 +14,13 @@ final class MapOverrides extends OverrideKind {
   }
 
   @Override
+  public String settingHelpText() {
+    return "Lists glob patterns for the map and ACL files, named as in haproxy.cfg, in which"
+        + " run-time changes apply on all balancers, and survive reloads. It needs"
+        + " haproxy.admin-socket.";
+  }
+
+  @Override
   public boolean allowsBlanksInNames() {
     return true;
   }

@@ -36,6 +36,9 @@ public abstract sealed class OverrideKind permits ServerOverrides, MapOverrides 
     return "haproxy." + settingKey;
   }
 
+  /** Returns the setting's description for the configuration reference. */
+  public abstract String settingHelpText();
+
   /** Returns whether the name of a scope, and thus a pattern in the setting, may contain blanks. */
   public abstract boolean allowsBlanksInNames();
 

@@ -14,6 +14,14 @@ final class ServerOverrides extends OverrideKind {
   }
 
   @Override
+  public String settingHelpText() {
+    return "Lists glob patterns for the backends in which maintenance, drain and weight that an"
+        + " operator sets on any balancer apply on all balancers, and survive reloads. It"
+        + " needs haproxy.admin-socket. A wildcard leaves out servers at sockets or loopback"
+        + " addresses, and the backends in haproxy.per-host-addresses.";
+  }
+
+  @Override
   public boolean allowsBlanksInNames() {
     return false;
   }

@@ -2,10 +2,15 @@ package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.KernelWarning;
+import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftConfig.RecentTables;
+import io.ssyncd.source.settings.CommonKindSettings;
+import io.ssyncd.source.settings.Reload;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -37,6 +42,75 @@ public final class NftSection {
    */
   private static final Pattern RECENT = Pattern.compile("[^*?]*0x\\*[^*?]*");
 
+  public static final SettingGroup SETTINGS = new SettingGroup("nft", Reload.REPLICATION);
+
+  private static final Setting<Boolean> ENABLED =
+      SETTINGS.add(
+          CommonKindSettings.ENABLED,
+          "Chooses whether to replicate the elements of nftables maps.");
+  private static final Setting<List<String>> MAPS =
+      SETTINGS.add(
+          Setting.list("maps"),
+          "Lists glob patterns for the maps and sets to replicate, each written as FAMILY TABLE"
+              + " MAP, such as \"inet shop clients*\". Required if nft.enabled is true, because"
+              + " ssyncd cannot tell which maps hold sticky sessions and which hold ban lists or"
+              + " rate limits.");
+  private static final Setting<Duration> INTERVAL =
+      SETTINGS.add(
+          Setting.duration(
+              "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
+          "Sets the minimum time between two scans of the nftables maps.");
+  private static final Setting<Integer> REFRESH_PERCENT =
+      SETTINGS.add(
+          Setting.integer("refresh-percent", 10, 1, 50),
+          "Sets how far a map element's expiry time must advance, as a percentage of the element's"
+              + " timeout, before ssyncd replicates the new time. This reduces replication traffic"
+              + " for busy clients.");
+  private static final Setting<ConntrackMode> CONNTRACK =
+      SETTINGS.add(
+          Setting.word("conntrack", ConntrackMode.AUTO),
+          "Chooses how ssyncd detects new clients between two scans of the nftables maps. With the"
+              + " value auto, ssyncd subscribes to the kernel's conntrack events. With the value"
+              + " off, ssyncd finds new clients only when it scans the maps.");
+  private static final Setting<String> BACKEND_SET =
+      SETTINGS.add(
+          Setting.text("backends.MAPS", ""),
+          "Names an nftables set of valid backends, written as FAMILY TABLE SET. The set applies to"
+              + " the maps that match the glob MAPS. ssyncd does not write a replicated element to"
+              + " those maps if its backend is missing from the set. A standby is not ready while"
+              + " such a backend is in the leader's set.");
+  private static final Setting<String> RECENT_TABLES =
+      SETTINGS.add(
+          Setting.requiredText("from-recent.MAP.tables"),
+          "Sets a pattern for the names of a farm's xt_recent tables, for use when the farm"
+              + " migrates from iptables to nftables. ssyncd copies the client addresses from those"
+              + " tables into the nftables map MAP. The keys of that map must be client addresses,"
+              + " and its values must be the backends' firewall marks. In a pattern such as"
+              + " \"_shop_0x*_sessions\", * matches the part of the table name that gives the"
+              + " backend's firewall mark.");
+  private static final Setting<Integer> RECENT_SECONDS =
+      SETTINGS.add(
+          Setting.required("from-recent.MAP.seconds", "number of seconds", NftSection::readSeconds),
+          "Sets the lifetime of entries in the xt_recent tables named in"
+              + " nft.from-recent.MAP.tables. Use the --seconds value of the iptables rules for"
+              + " those tables.");
+
+  static {
+    SETTINGS.add(
+        CommonKindSettings.MAX_ENTRIES,
+        "Sets the maximum number of nftables elements in the cluster. Further elements are not"
+            + " replicated.");
+    SETTINGS.add(
+        CommonKindSettings.STANDBY_SYNC,
+        "Chooses when a follower writes replicated elements to its nftables maps: as they arrive"
+            + " (continuous), or after the member is elected leader (on-promotion).");
+    SETTINGS.add(
+        CommonKindSettings.standbySyncInterval(Kind.NFT),
+        "Sets how long a follower pauses between two batches of replicated records that it writes"
+            + " to its kernel. If this is 1 s or less, ssyncd shortens the pause when many elements"
+            + " are waiting to be written.");
+  }
+
   private NftSection() {}
 
   private enum ConntrackMode {
@@ -49,19 +123,18 @@ public final class NftSection {
    * configured nftables maps.
    */
   public static NftEndpoints read(KindSettings nft) {
-    List<String> globs = nft.strings("maps", List.of());
-    if (globs.isEmpty() && nft.bool("enabled", false)) {
-      nft.wrong("maps", "is missing: " + NO_MAPS);
+    List<String> globs = MAPS.read(nft);
+    if (globs.isEmpty() && ENABLED.read(nft)) {
+      MAPS.reject(nft, "is missing: " + NO_MAPS);
     }
-    globs.forEach(glob -> validateName(nft, "maps", glob, "a map"));
+    globs.forEach(glob -> validateName(nft, MAPS.key(), glob, "a map"));
     MapGlobs maps = new MapGlobs(globs);
     return new NftEndpoints(
         new NftConfig(
             maps,
-            nft.duration(
-                "interval", Duration.ofSeconds(1), Duration.ofMillis(10), Duration.ofMinutes(1)),
-            nft.integer("refresh-percent", 10, 1, 50),
-            nft.word("conntrack", ConntrackMode.AUTO, ConntrackMode.class) == ConntrackMode.AUTO,
+            INTERVAL.read(nft),
+            REFRESH_PERCENT.read(nft),
+            CONNTRACK.read(nft) == ConntrackMode.AUTO,
             readBackendSets(nft.section("backends")),
             readMigrationSettings(nft.section("from-recent"), maps)),
         warningsForDuplicateGlobs(globs));
@@ -101,7 +174,7 @@ public final class NftSection {
   private static Map<String, String> readBackendSets(KindSettings backends) {
     Map<String, String> sets = new LinkedHashMap<>();
     for (String glob : backends.names()) {
-      String set = backends.string(glob, "");
+      String set = BACKEND_SET.read(backends, glob);
       validateName(backends, glob, glob, "maps");
       validateName(backends, glob, set, "the backend set");
       if (isGlob(set)) {
@@ -124,26 +197,28 @@ public final class NftSection {
             map, "names a map that is not in nft.maps; add the map to nft.maps");
       }
       KindSettings mapSection = fromRecentSection.section(map);
-      String tables = mapSection.required("tables");
+      String tables = RECENT_TABLES.read(mapSection);
       if (!RECENT.matcher(tables).matches()) {
-        mapSection.wrong(
-            "tables",
+        RECENT_TABLES.reject(
+            mapSection,
             "must contain 0x* and no other * (the * matches a backend's firewall mark in hex), as"
                 + " in \"_shop_0x*_sessions\"; \""
                 + tables
                 + "\" does not");
         tables = "0x*";
       }
-      if (!mapSection.has("seconds")) {
-        mapSection.wrong(
-            "seconds",
-            "is missing; set it to the --seconds value of the iptables rules that use these"
-                + " tables");
-      }
-      all.put(
-          map, new RecentTables(tables, mapSection.integer("seconds", 60, 1, Integer.MAX_VALUE)));
+      all.put(map, new RecentTables(tables, RECENT_SECONDS.read(mapSection)));
     }
     return all;
+  }
+
+  private static int readSeconds(KindSettings section, String key) {
+    if (!section.has(key)) {
+      section.wrong(
+          key,
+          "is missing; set it to the --seconds value of the iptables rules that use these tables");
+    }
+    return section.integer(key, 60, 1, Integer.MAX_VALUE);
   }
 
   private static boolean isGlob(String name) {

@@ -1,9 +1,14 @@
 package io.ssyncd.sink.recent;
 
+import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.recent.Conntrack;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
+import io.ssyncd.source.settings.CommonKindSettings;
+import io.ssyncd.source.settings.Reload;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,6 +20,81 @@ import java.util.Optional;
  * replicate.
  */
 public final class RecentSection {
+  private static final RecentConfig DEFAULTS = RecentConfig.defaults();
+
+  public static final SettingGroup SETTINGS = new SettingGroup("recent", Reload.REPLICATION);
+
+  static {
+    SETTINGS.add(
+        CommonKindSettings.ENABLED, "Chooses whether to replicate the kernel's xt_recent tables.");
+  }
+
+  private static final Setting<Path> PROC_DIR =
+      SETTINGS.add(
+          Setting.path("proc-dir", DEFAULTS.procDir().toString()),
+          "Sets the directory in which the kernel exposes the xt_recent tables.");
+  private static final Setting<List<String>> TABLES =
+      SETTINGS.add(
+          Setting.list("tables", DEFAULTS.tables().toArray(String[]::new)),
+          "Lists glob patterns for the names of the xt_recent tables to replicate.");
+  private static final Setting<Duration> INTERVAL =
+      SETTINGS.add(
+          Setting.duration(
+              "interval", DEFAULTS.interval(), Duration.ofMillis(10), Duration.ofMinutes(1)),
+          "Sets the minimum time between two scans of the xt_recent tables.");
+  private static final Setting<Conntrack> CONNTRACK =
+      SETTINGS.add(
+          Setting.text("conntrack", "auto")
+              .withType("auto, off or a path")
+              .map(RecentSection::parseConntrack),
+          "Chooses how ssyncd detects new clients between two scans of the xt_recent tables. With"
+              + " the value auto, ssyncd watches new connections with the conntrack program, if it"
+              + " is installed. If the value is an absolute path, ssyncd runs the conntrack program"
+              + " at that path. With the value off, ssyncd finds new clients only when it scans the"
+              + " tables.");
+  private static final Setting<Optional<String>> SCRATCH_TABLE =
+      SETTINGS.add(
+          Setting.optionalText("scratch-table"),
+          "Names an otherwise unused xt_recent table. If ssyncd has no other way to read the"
+              + " kernel's clock (jiffies), it adds a test entry to this table and reads the"
+              + " entry's timestamp.");
+  private static final Setting<Optional<Integer>> SECONDS =
+      SETTINGS.add(
+          Setting.integer("policies.GLOB.seconds", 60, 1, Integer.MAX_VALUE)
+              .withType("number of seconds")
+              .optional(),
+          "Sets the lifetime of entries in the xt_recent tables that match GLOB. Use the --seconds"
+              + " value of the iptables rules for those tables. ssyncd removes entries older than"
+              + " this lifetime from the replicated state. The unpatched xt_recent module stamps"
+              + " each entry that ssyncd writes with the current time, which extends the entry's"
+              + " life. To compensate, ssyncd removes such an entry from the kernel when its"
+              + " original lifetime ends. If this is not set, ssyncd does not expire entries by"
+              + " age.");
+  private static final Setting<TablePolicy.Hits> HITS =
+      SETTINGS.add(
+          Setting.word("policies.GLOB.hits", TablePolicy.Hits.PRESENCE),
+          "Chooses how many hits (recorded packets) ssyncd writes for each replicated entry. This"
+              + " key applies to the unpatched xt_recent module, which does not accept the hits'"
+              + " original timestamps. With the value presence, ssyncd writes one hit. With the"
+              + " value replay, ssyncd writes as many hits as the entry had, all with the current"
+              + " time.");
+
+  static {
+    SETTINGS.add(
+        CommonKindSettings.MAX_ENTRIES,
+        "Sets the maximum number of xt_recent entries in the cluster. Further entries are not"
+            + " replicated.");
+    SETTINGS.add(
+        CommonKindSettings.STANDBY_SYNC,
+        "Chooses when a follower writes replicated entries to its xt_recent tables: as they arrive"
+            + " (continuous), or after the member is elected leader (on-promotion).");
+    SETTINGS.add(
+        CommonKindSettings.standbySyncInterval(Kind.RECENT),
+        "Sets how long a follower pauses between two batches of replicated records that it writes"
+            + " to its kernel. If this is 1 s or less, ssyncd shortens the pause when many entries"
+            + " are waiting to be written.");
+  }
+
   private RecentSection() {}
 
   /**
@@ -22,40 +102,33 @@ public final class RecentSection {
    * configured xt_recent tables.
    */
   public static RecentEndpoints read(KindSettings recent) {
-    RecentConfig fallback = RecentConfig.defaults();
     RecentConfig tables =
-        fallback
-            .withProcDir(recent.path("proc-dir", fallback.procDir().toString()))
-            .withInterval(
-                recent.duration(
-                    "interval", fallback.interval(), Duration.ofMillis(10), Duration.ofMinutes(1)));
+        DEFAULTS.withProcDir(PROC_DIR.read(recent)).withInterval(INTERVAL.read(recent));
     try {
-      tables = tables.withTables(recent.strings("tables", fallback.tables()));
+      tables = tables.withTables(TABLES.read(recent));
     } catch (IllegalArgumentException e) {
-      recent.wrong("tables", "must be a list of glob patterns: " + e.getMessage());
+      TABLES.reject(recent, "must be a list of glob patterns: " + e.getMessage());
     }
-    Optional<String> scratch = recent.string("scratch-table");
+    Optional<String> scratch = SCRATCH_TABLE.read(recent);
     if (scratch.isPresent()) {
       tables = tables.withScratchTable(scratch.get());
     }
     tables = tables.withPolicies(readXtRecentTablePolicies(recent.section("policies")));
-    tables = tables.withConntrack(readConntrackSetting(recent));
+    tables = tables.withConntrack(CONNTRACK.read(recent));
     return new RecentEndpoints(tables);
   }
 
-  private static Conntrack readConntrackSetting(KindSettings recent) {
-    String word = recent.string("conntrack", "auto");
+  private static Conntrack parseConntrack(KindSettings recent, String key, String word) {
     switch (word) {
       case "auto":
         return Conntrack.AUTO;
       case "off":
         return Conntrack.OFF;
       default:
-        Path tool = recent.path("conntrack", word);
+        Path tool = recent.path(key, word);
         if (!tool.isAbsolute()) {
           recent.wrong(
-              "conntrack",
-              "must be auto, off, or the absolute path of the conntrack program, not " + word);
+              key, "must be auto, off, or the absolute path of the conntrack program, not " + word);
         }
         return Conntrack.by(tool);
     }
@@ -65,12 +138,8 @@ public final class RecentSection {
     List<TablePolicy> policies = new ArrayList<>();
     for (String glob : policySettings.names()) {
       KindSettings policy = policySettings.section(glob);
-      Optional<Duration> seconds =
-          policy.has("seconds")
-              ? Optional.of(Duration.ofSeconds(policy.integer("seconds", 60, 1, Integer.MAX_VALUE)))
-              : Optional.empty();
-      TablePolicy.Hits hits =
-          policy.word("hits", TablePolicy.Hits.PRESENCE, TablePolicy.Hits.class);
+      Optional<Duration> seconds = SECONDS.read(policy).map(Duration::ofSeconds);
+      TablePolicy.Hits hits = HITS.read(policy);
       try {
         policies.add(new TablePolicy(glob, seconds, hits));
       } catch (IllegalArgumentException e) {

@@ -30,7 +30,7 @@ public final class PublicApi {
 
   /** Packages whose classes are public only so that other ssyncd packages can use them. */
   private static final String INTERNAL =
-      "io\\.ssyncd\\.(log\\.atomix\\.[a-z]+|log\\.(concurrent|file|io|net|process|space)|sink\\.readiness|embed\\.internal|(source|sink)\\.haproxy|source\\.(iptables|readiness|socket|start)|table\\.packed|node\\.(?!diff\\.|history\\.)[a-z]+)\\..*";
+      "io\\.ssyncd\\.(log\\.atomix\\.[a-z]+|log\\.(concurrent|file|io|net|process|space)|sink\\.readiness|embed\\.internal|(source|sink)\\.haproxy|source\\.(iptables|readiness|settings|socket|start)|table\\.packed|node\\.(?!diff\\.|history\\.)[a-z]+)\\..*";
 
   /**
    * The daemon's types that a plug-in uses. They are named as strings, so that a rename in an IDE
@@ -53,6 +53,11 @@ public final class PublicApi {
   private static final String MAIN_INTERNALS =
       "io\\.ssyncd\\.daemon\\.Main: (?!class$|.* main\\().*";
 
+  /**
+   * A built-in kind's field of this internal type is public only so that the daemon can read it.
+   */
+  private static final String DECLARED_SETTINGS = "io.ssyncd.source.settings.SettingGroup SETTINGS";
+
   private static final Pattern TYPE_NAME = Pattern.compile("io\\.ssyncd\\.[\\w.$]+");
 
   private PublicApi() {}
@@ -70,7 +75,9 @@ public final class PublicApi {
       throws IOException, URISyntaxException, ClassNotFoundException {
     SortedSet<String> signatures = new TreeSet<>();
     for (String name : libraryClasses()) {
-      signaturesOf(name).stream().filter(line -> !line.contains(RUNTIME)).forEach(signatures::add);
+      signaturesOf(name).stream()
+          .filter(line -> !line.contains(RUNTIME) && !line.endsWith(DECLARED_SETTINGS))
+          .forEach(signatures::add);
     }
     for (String name : PLUG_IN_TYPES) {
       signaturesOf(name).stream()
