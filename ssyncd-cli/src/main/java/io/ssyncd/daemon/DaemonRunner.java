@@ -1,5 +1,6 @@
 package io.ssyncd.daemon;
 
+import com.typesafe.config.ConfigUtil;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -14,7 +15,6 @@ import io.ssyncd.daemon.metrics.HookMetricsCollector;
 import io.ssyncd.daemon.metrics.MetricsServer;
 import io.ssyncd.daemon.metrics.StandbySyncMetricsCollector;
 import io.ssyncd.daemon.page.StatusPage;
-import io.ssyncd.daemon.settings.ReloadableKeys;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.systemd.SystemdNotifier;
 import io.ssyncd.daemon.systemd.SystemdStatusSupplier;
@@ -25,6 +25,7 @@ import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.source.settings.Reload;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
@@ -170,15 +171,14 @@ final class DaemonRunner {
             ProcessRenamer.startHelperProcessForKeepalived(System.getProperty("os.version"), link);
       }
       reload
+          .registerComponent(Reload.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
           .registerComponent(
-              ReloadableKeys.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
+              Reload.CONTROL_SOCKET, (next, changed) -> control.reconfigure(next.control()))
           .registerComponent(
-              ReloadableKeys.CONTROL, (next, changed) -> control.reconfigure(next.control()))
-          .registerComponent(
-              ReloadableKeys.METRICS,
+              Reload.METRICS,
               (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
           .registerComponent(
-              ReloadableKeys.replicationKeysRegex(),
+              Reload.REPLICATION,
               (next, changed) ->
                   node.exchange(next.node(), next.kinds(), new ReconnectOnReloadPolicy(changed)));
       synchronized (this) {
@@ -233,7 +233,8 @@ final class DaemonRunner {
     for (FileSet set : settings.files().orElse(List.of())) {
       boolean replicatedHere = set.isReplicatedTo(log.member(), log.self().witness());
       reload.registerComponent(
-          ReloadableKeys.reloadableFileSetKeyRegex(set.name()),
+          Reload.FILE_SET,
+          ConfigUtil.joinPath("files", "sets", set.name()) + ".",
           (next, changed) -> {
             // A member that does not replicate this file set has nothing to reconfigure. On such a
             // member, the reload succeeds without any effect.

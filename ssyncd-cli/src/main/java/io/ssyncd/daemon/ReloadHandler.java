@@ -5,9 +5,11 @@ import io.ssyncd.cli.response.ReloadResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.settings.SettingCatalog;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsException;
 import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.source.settings.Reload;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,7 +22,7 @@ import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,7 +36,7 @@ public final class ReloadHandler implements ControlHandler {
   private static final Logger log = LoggerFactory.getLogger(ReloadHandler.class);
 
   private final @Nullable Path file;
-  private final Map<Pattern, Reloadable> components = new LinkedHashMap<>();
+  private final Map<Predicate<String>, Reloadable> components = new LinkedHashMap<>();
 
   /** The value of each configuration key that is currently in effect. */
   private final SortedMap<String, String> appliedValues;
@@ -72,12 +74,15 @@ public final class ReloadHandler implements ControlHandler {
     this.appliedValues = new TreeMap<>(settings.values());
   }
 
-  /**
-   * Registers a component that applies reloaded values of the configuration keys that match a
-   * pattern. Must be called before the first reload request.
-   */
-  ReloadHandler registerComponent(String keyRegex, Reloadable component) {
-    components.put(Pattern.compile(keyRegex), component);
+  /** Registers the component for a reload rule. Must be called before the first reload request. */
+  ReloadHandler registerComponent(Reload rule, Reloadable component) {
+    return registerComponent(rule, "", component);
+  }
+
+  /** Registers a component for only those keys of the rule that start with the prefix. */
+  ReloadHandler registerComponent(Reload rule, String keyPrefix, Reloadable component) {
+    components.put(
+        key -> key.startsWith(keyPrefix) && SettingCatalog.reloadRule(key) == rule, component);
     return this;
   }
 
@@ -122,7 +127,7 @@ public final class ReloadHandler implements ControlHandler {
     components.forEach(
         (keys, component) -> {
           SortedSet<String> matchingKeys = new TreeSet<>(restart);
-          matchingKeys.removeIf(key -> !keys.matcher(key).matches());
+          matchingKeys.removeIf(keys.negate());
           if (!matchingKeys.isEmpty()) {
             try {
               component.applyChanges(next, matchingKeys);

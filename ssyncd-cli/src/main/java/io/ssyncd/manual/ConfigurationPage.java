@@ -1,7 +1,9 @@
 package io.ssyncd.manual;
 
-import io.ssyncd.daemon.settings.Setting;
-import io.ssyncd.daemon.settings.SettingsDocumentation;
+import io.ssyncd.daemon.settings.SettingCatalog;
+import io.ssyncd.source.settings.Reload;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,7 +67,7 @@ public final class ConfigurationPage {
 
   static String renderMarkdown() {
     StringBuilder page = new StringBuilder();
-    page.append("<!-- Generated from SettingDescriptions.java and ssyncd/KIND.conf. Do not edit.")
+    page.append("<!-- Generated from the settings that SettingCatalog.java lists. Do not edit.")
         .append(" To regenerate, run:\n")
         .append(COMMAND)
         .append("\n-->\n# Configuration\n\n");
@@ -73,9 +75,9 @@ public final class ConfigurationPage {
     page.append("## Example\n\n").append(EXAMPLE_TITLE).append("\n\n```hocon\n");
     page.append(EXAMPLE).append("```\n");
     String section = null;
-    for (Setting setting : SettingsDocumentation.all()) {
-      if (!setting.topLevelSectionName().equals(section)) {
-        section = setting.topLevelSectionName();
+    for (SettingGroup.Entry entry : SettingCatalog.all()) {
+      if (!entry.topLevelSectionName().equals(section)) {
+        section = entry.topLevelSectionName();
         page.append("\n## ")
             .append(section.isEmpty() ? "Top-level keys" : section)
             .append("\n\n| key | type | default | applied by | description |\n")
@@ -84,17 +86,17 @@ public final class ConfigurationPage {
       String row =
           String.join(
               " | ",
-              "`" + setting.path() + "`",
-              setting.type(),
-              escapeMarkdown(describeDefault(setting)),
-              setting.isReloadable() ? "reload" : "restart",
-              escapeMarkdown(setting.helpText()));
+              "`" + entry.path() + "`",
+              entry.setting().type(),
+              escapeMarkdown(describeDefault(entry.setting())),
+              entry.reload() != Reload.NONE ? "reload" : "restart",
+              escapeMarkdown(entry.helpText()));
       page.append("| ").append(row).append(" |\n");
     }
     return page.toString();
   }
 
-  private static String describeDefault(Setting setting) {
+  private static String describeDefault(Setting<?> setting) {
     if (setting.required()) {
       return "required";
     }

@@ -1,8 +1,9 @@
 package io.ssyncd.manual;
 
 import io.ssyncd.daemon.Version;
-import io.ssyncd.daemon.settings.Setting;
-import io.ssyncd.daemon.settings.SettingsDocumentation;
+import io.ssyncd.daemon.settings.SettingCatalog;
+import io.ssyncd.source.settings.Reload;
+import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -161,17 +162,19 @@ public final class ManPageGenerator {
     page.appendPreformattedBlock(ConfigurationPage.EXAMPLE.lines().toList());
     page.appendSectionHeading("KEYS");
     String before = "";
-    for (Setting setting : SettingsDocumentation.all()) {
-      String group = setting.topLevelSectionName();
+    for (SettingGroup.Entry entry : SettingCatalog.all()) {
+      String group = entry.topLevelSectionName();
       if (!group.equals(before)) {
         page.appendSubsectionHeading(group);
         before = group;
       }
-      page.appendDefinitionTerm(setting.path())
-          .appendText(setting.helpText())
-          .appendIndentedParagraph(setting.describeTypeAndDefault());
+      page.appendDefinitionTerm(entry.path())
+          .appendText(entry.helpText())
+          .appendIndentedParagraph(entry.setting().describeTypeAndDefault());
       page.appendText(
-          setting.isReloadable() ? "Applied by ssyncdctl reload." : "A change needs a restart.");
+          entry.reload() != Reload.NONE
+              ? "Applied by ssyncdctl reload."
+              : "A change needs a restart.");
     }
     page.appendSectionHeading("FILES")
         .appendDefinitionTerm("/etc/ssyncd/ssyncd.conf")

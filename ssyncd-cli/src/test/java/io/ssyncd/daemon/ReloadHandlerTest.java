@@ -6,10 +6,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.settings.ReloadableKeys;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.session.Feed;
+import io.ssyncd.source.settings.Reload;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,9 +44,9 @@ public class ReloadHandlerTest {
     write("hooks.timeout = 5 s");
     handler =
         new ReloadHandler(file, SettingsFile.read(file), read::add)
-            .registerComponent("hooks\\..*", (next, changed) -> hooks.addAll(changed))
+            .registerComponent(Reload.HOOKS, (next, changed) -> hooks.addAll(changed))
             .registerComponent(
-                "metrics\\.listen",
+                Reload.METRICS,
                 (next, changed) -> {
                   throw new IOException("that port is taken");
                 });
@@ -81,7 +81,7 @@ public class ReloadHandlerTest {
 
   @Test
   void appliesStandbySyncLimitsThatEqualTheDefaultsOfOtherKinds() throws Exception {
-    handler.registerComponent(ReloadableKeys.replicationKeysRegex(), (next, changed) -> {});
+    handler.registerComponent(Reload.REPLICATION, (next, changed) -> {});
     write("hooks.timeout = 5 s, follower.cpu-percent = 10, haproxy.materialise-interval = 1 s");
     assertThat(reload().list("taken"))
         .containsExactly("follower.cpu-percent", "haproxy.materialise-interval");
@@ -89,6 +89,19 @@ public class ReloadHandlerTest {
     write("hooks.timeout = 5 s");
     assertThat(reload().list("taken"))
         .containsExactly("follower.cpu-percent", "haproxy.materialise-interval");
+  }
+
+  @Test
+  void appliesOnlyTheReloadableKeysOfAFileSetThatExistedAtStartup() throws Exception {
+    write("files.sets.a { path = /srv/a }");
+    handler =
+        new ReloadHandler(file, SettingsFile.read(file), read::add)
+            .registerComponent(Reload.FILE_SET, "files.sets.a.", (next, changed) -> {});
+    write("files.sets { a { path = /srv/other, keep = 3 }, ab { path = /srv/ab } }");
+    RecordedReloadReply response = reload();
+    assertThat(response.list("taken")).containsExactly("files.sets.a.keep");
+    assertThat(response.list("restart"))
+        .contains("files.sets.a.path", "files.sets.ab", "files.sets.ab.keep");
   }
 
   @Test

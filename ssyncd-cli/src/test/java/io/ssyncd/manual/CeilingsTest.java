@@ -2,7 +2,7 @@ package io.ssyncd.manual;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.settings.SettingsDocumentation;
+import io.ssyncd.daemon.settings.SettingCatalog;
 import io.ssyncd.node.warning.WarningCatalogue;
 import org.junit.jupiter.api.Test;
 
@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 class CeilingsTest {
   @Test
   void hasAtMost160Settings() {
-    assertThat(SettingsDocumentation.all().size())
+    assertThat(SettingCatalog.all().size())
         .as("the number of settings; prefer a good default to a new setting")
         .isBetween(150, 160);
   }

@@ -3,8 +3,8 @@ package io.ssyncd.manual;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.daemon.settings.Setting;
-import io.ssyncd.daemon.settings.SettingsDocumentation;
+import io.ssyncd.daemon.settings.SettingCatalog;
+import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ class ManPageGeneratorTest {
       }
     }
     String conf = file("man/man5/ssyncd.conf.5");
-    for (Setting setting : SettingsDocumentation.all()) {
+    for (SettingGroup.Entry setting : SettingCatalog.all()) {
       assertThat(conf).contains("\\fB" + setting.path().replace("-", "\\-") + "\\fR");
     }
     assertThat(file("man/man8/ssyncd.8")).contains("\\fBssyncd tls init", "\\-\\-check");

@@ -53,23 +53,4 @@ public record DirectoryConfig(
     exclude = List.copyOf(exclude);
     maxDeleteExempt = List.copyOf(maxDeleteExempt);
   }
-
-  public static DirectoryConfig withDefaults(String name, Path path) {
-    return new DirectoryConfig(
-        name,
-        path,
-        List.of(),
-        List.of(),
-        List.of(),
-        Duration.ofMillis(500),
-        128L << 20,
-        Duration.ofMinutes(1),
-        Duration.ZERO,
-        Duration.ofHours(1),
-        Duration.ofDays(7),
-        10,
-        List.of(),
-        5,
-        Duration.ofMinutes(1));
-  }
 }

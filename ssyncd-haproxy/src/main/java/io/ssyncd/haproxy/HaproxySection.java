@@ -12,7 +12,6 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.settings.CommonKindSettings;
-import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.Setting;
 import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
@@ -44,11 +43,9 @@ public final class HaproxySection {
       Pattern.compile(
           "(localhost|\\d{1,3}(?:\\.\\d{1,3}){3}|\\[[\\p{XDigit}:.]+]):([1-9]\\d{0,4})");
 
-  public static final SettingGroup SETTINGS = new SettingGroup("haproxy", Reload.REPLICATION);
+  public static final SettingGroup SETTINGS =
+      CommonKindSettings.startGroup(Kind.HAPROXY, "HAProxy's stick tables");
 
-  private static final Setting<Boolean> ENABLED =
-      SETTINGS.add(
-          CommonKindSettings.ENABLED, "Chooses whether to replicate HAProxy's stick tables.");
   private static final Setting<SocketAddress> PEER =
       SETTINGS.add(
           Setting.text("peer", DEFAULT_PEER).map(HaproxySection::parseAddress),
@@ -114,18 +111,7 @@ public final class HaproxySection {
               + " busy clients.");
 
   static {
-    SETTINGS.add(
-        CommonKindSettings.MAX_ENTRIES,
-        "Sets the maximum number of stick-table entries in the cluster. Further entries are not"
-            + " replicated.");
-    SETTINGS.add(
-        CommonKindSettings.STANDBY_SYNC,
-        "Chooses when a follower writes replicated entries to its HAProxy: as they arrive"
-            + " (continuous), or after the member is elected leader (on-promotion).");
-    SETTINGS.add(
-        CommonKindSettings.standbySyncInterval(Kind.HAPROXY),
-        "Sets how long a follower pauses between two batches of entries that it writes to its"
-            + " HAProxy. With 0, the follower writes each entry as soon as it is committed.");
+    CommonKindSettings.endGroup(SETTINGS, Kind.HAPROXY, "stick-table", "entries", "HAProxy");
   }
 
   private HaproxySection() {}
@@ -139,7 +125,7 @@ public final class HaproxySection {
           section, "must be HAProxy's stats socket, not the address of haproxy.peer");
     }
     List<String> tables = TABLES.read(section);
-    if (tables.isEmpty() && ENABLED.read(section)) {
+    if (tables.isEmpty() && CommonKindSettings.ENABLED.read(section)) {
       TABLES.reject(section, "must not be empty; remove it to replicate all tables");
     }
     List<String> summedTables = SUMMED_TABLES.read(section);

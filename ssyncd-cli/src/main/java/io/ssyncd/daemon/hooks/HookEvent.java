@@ -9,34 +9,39 @@ import java.util.Locale;
  * hooks}.
  */
 public enum HookEvent {
-  /** This member became a follower, at startup or after giving up leadership. */
-  FOLLOWER,
-  /** This member was elected leader. */
-  ELECTED,
-  /** The new leader has applied all committed log entries. */
-  CAUGHT_UP,
-  /** The new leader has started to write the replicated records to the proxies and the kernel. */
-  WRITING,
-  /** The new leader has finished writing the replicated records to the proxies and the kernel. */
-  VERIFIED,
-  /** The leader has started to replicate changes from its local proxies and kernel. */
-  INGESTING,
-  /** This member is no longer the leader and is stopping its leader tasks. */
-  DRAINING,
-  /** This member can no longer reach a quorum. */
-  QUORUM_LOST,
-  /** This member has reached a quorum, for the first time or after a loss. */
-  QUORUM_BACK,
-  /**
-   * The catch-all event. It occurs whenever the member changes state, loses the quorum or reaches a
-   * quorum.
-   */
-  ANY,
-  /**
-   * A dataset became writable on this member, so the applications that write to the dataset may
-   * start.
-   */
-  DATA_LIVE;
+  FOLLOWER("when this member becomes a follower, including at startup"),
+  ELECTED("when this member is elected leader"),
+  CAUGHT_UP("when this member, as the new leader, has applied all committed log entries"),
+  WRITING(
+      "when this member, as the new leader, starts to write the replicated sessions to the proxies"
+          + " and the kernel"),
+  VERIFIED(
+      "when this member, as the new leader, has finished writing the replicated sessions to the"
+          + " proxies and the kernel"),
+  INGESTING(
+      "when this member, as the new leader, starts to replicate the session changes from its own"
+          + " proxy and kernel"),
+  DRAINING("when this member stops being the Raft leader, including when its daemon is stopped"),
+  QUORUM_LOST(
+      "when this member has had no quorum for four election timeouts, and for at least 2 s"),
+  QUORUM_BACK("when this member first reaches a quorum, and whenever it regains one"),
+  ANY(
+      "whenever this member changes its role or enters the next step of becoming leader, or gains"
+          + " or loses the quorum"),
+  DATA_LIVE(
+      "when a dataset becomes writable on this member as the new leader, so that the services that"
+          + " write to it can start");
+
+  private final String occasion;
+
+  HookEvent(String occasion) {
+    this.occasion = occasion;
+  }
+
+  /** Returns the description of the event's key in the configuration reference. */
+  public String helpText() {
+    return "Runs " + occasion + ".";
+  }
 
   /** Returns the constant's name in lower case with hyphens, such as {@code quorum-lost}. */
   public String configKey() {

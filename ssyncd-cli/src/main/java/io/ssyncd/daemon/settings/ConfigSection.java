@@ -10,6 +10,7 @@ import com.typesafe.config.ConfigValue;
 import com.typesafe.config.ConfigValueType;
 import io.ssyncd.cli.SpellingSuggester;
 import io.ssyncd.source.KindSettings;
+import io.ssyncd.source.settings.Setting;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,7 +25,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeSet;
-import java.util.function.Supplier;
+import java.util.function.BiFunction;
+import java.util.function.Function;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +51,6 @@ final class ConfigSection implements KindSettings {
 
   private final ConfigOrigin origin;
   private final List<String> problems;
-  private final ConfigKeyRecorder keyRecorder;
 
   /** The effective value of each key that was read, including defaults. */
   private final SortedMap<String, String> values;
@@ -68,9 +69,7 @@ final class ConfigSection implements KindSettings {
       @Nullable ConfigObject unresolved,
       ConfigOrigin origin,
       List<String> problems,
-      ConfigKeyRecorder keyRecorder,
       SortedMap<String, String> values) {
-    this.keyRecorder = keyRecorder;
     this.values = values;
     this.path = path;
     this.object = object;
@@ -85,17 +84,57 @@ final class ConfigSection implements KindSettings {
    * @param object the configuration with HOCON substitutions resolved
    * @param unresolved the configuration as written, which supplies the line numbers for error
    *     messages
-   * @param keyRecorder records the keys that are read, for the generated configuration reference
    * @param values receives the effective value of each key
    */
   static ConfigSection root(
       ConfigObject object,
       ConfigObject unresolved,
       List<String> problems,
-      ConfigKeyRecorder keyRecorder,
       SortedMap<String, String> values) {
-    return new ConfigSection(
-        "", object, unresolved, object.origin(), problems, keyRecorder, values);
+    return new ConfigSection("", object, unresolved, object.origin(), problems, values);
+  }
+
+  static Setting<Integer> percentage(String name, int fallback, int max) {
+    return Setting.text(name, fallback + " %")
+        .withType("percentage, 0 % to " + max + " %")
+        .map(
+            (section, key, text) -> {
+              Matcher percent = PERCENT.matcher(text);
+              if (percent.matches() && Integer.parseInt(percent.group(1)) <= max) {
+                return Integer.parseInt(percent.group(1));
+              }
+              section.wrong(key, "must be between 0 % and " + max + " %, not \"" + text + "\"");
+              return fallback;
+            });
+  }
+
+  static Setting<Long> size(String name, long fallback, long min, long max) {
+    return Setting.of(
+        name,
+        "size, " + formatSize(min) + " to " + formatSize(max),
+        formatSize(fallback),
+        (section, key) ->
+            ((ConfigSection) section)
+                .readInRange(key, fallback, min, max, Config::getBytes, ConfigSection::formatSize));
+  }
+
+  /** Declares a list that treats a single string as a list of one, and is empty by default. */
+  static Setting<List<String>> oneOrMany(String name, String type) {
+    return Setting.of(
+        name, type, "", (section, key) -> ((ConfigSection) section).readOneOrMany(key));
+  }
+
+  static Setting<List<String>> command(String name) {
+    return oneOrMany(name, "program path, or list of path and arguments");
+  }
+
+  /** Declares a mandatory path. The result is empty after an error for a missing value. */
+  static Setting<Optional<Path>> requiredPath(String name) {
+    return Setting.required(
+        name,
+        "path",
+        (section, key) ->
+            Optional.of(section.path(key, "")).filter(path -> !section.required(key).isEmpty()));
   }
 
   @Override
@@ -108,10 +147,7 @@ final class ConfigSection implements KindSettings {
     return value(key) != null;
   }
 
-  /**
-   * Returns the section's keys in file order. Used for sections whose keys are operator-chosen
-   * names, such as members.
-   */
+  /** Returns the keys in file order. */
   @Override
   public List<String> names() {
     List<String> names = new ArrayList<>();
@@ -133,24 +169,20 @@ final class ConfigSection implements KindSettings {
 
   private ConfigSection openSubsection(String key) {
     ConfigValue value = value(key);
-    keyRecorder.recordSection(fullKeyPath(key));
     if (value == null) {
-      return new ConfigSection(fullKeyPath(key), null, null, origin, problems, keyRecorder, values);
+      return new ConfigSection(fullKeyPath(key), null, null, origin, problems, values);
     }
     if (value instanceof ConfigObject found) {
       ConfigObject before = valueBeforeSubstitution(key) instanceof ConfigObject same ? same : null;
-      return new ConfigSection(
-          fullKeyPath(key), found, before, found.origin(), problems, keyRecorder, values);
+      return new ConfigSection(fullKeyPath(key), found, before, found.origin(), problems, values);
     }
     addProblem(value.origin(), key, "must be a section: " + key + " { ... }");
-    return new ConfigSection(
-        fullKeyPath(key), null, null, value.origin(), problems, keyRecorder, values);
+    return new ConfigSection(fullKeyPath(key), null, null, value.origin(), problems, values);
   }
 
   @Override
   public String string(String key, String fallback) {
-    keyRecorder.recordOptionalKey(fullKeyPath(key), "text", fallback);
-    return readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getString("v"));
+    return read(key, fallback, Config::getString);
   }
 
   @Override
@@ -158,19 +190,14 @@ final class ConfigSection implements KindSettings {
     return has(key) ? Optional.of(string(key, "")) : Optional.empty();
   }
 
-  /**
-   * Returns a mandatory string. If the value is missing or empty, records an error and returns an
-   * empty string.
-   */
+  /** Also records an error if the value is empty. */
   @Override
   public String required(String key) {
-    keyRecorder.recordRequiredKey(fullKeyPath(key));
     if (!has(key)) {
       addProblem(origin, key, "is missing");
       return "";
     }
-    return checkNotSetToEmptyString(
-        key, readAndStoreEffectiveValue(key, "", () -> valueAsConfig(key).getString("v")));
+    return checkNotSetToEmptyString(key, string(key, ""));
   }
 
   /**
@@ -186,74 +213,22 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public boolean bool(String key, boolean fallback) {
-    keyRecorder.recordOptionalKey(fullKeyPath(key), "true or false", Boolean.toString(fallback));
-    return readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getBoolean("v"));
+    return read(key, fallback, Config::getBoolean);
   }
 
   @Override
   public int integer(String key, int fallback, int min, int max) {
-    keyRecorder.recordOptionalKey(
-        fullKeyPath(key), "number, " + min + " to " + max, Integer.toString(fallback));
-    int number = readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getInt("v"));
-    return checkRangeOrUseFallback(
-        key, number, fallback, number >= min && number <= max, min + " and " + max);
-  }
-
-  int percent(String key, int fallback, int max) {
-    String text = string(key, fallback + " %");
-    keyRecorder.recordOptionalKey(
-        fullKeyPath(key), "percentage, 0 % to " + max + " %", fallback + " %");
-    Matcher percent = PERCENT.matcher(text);
-    if (percent.matches() && Integer.parseInt(percent.group(1)) <= max) {
-      return Integer.parseInt(percent.group(1));
-    }
-    wrong(key, "must be between 0 % and " + max + " %, not \"" + text + "\"");
-    return fallback;
-  }
-
-  long readSizeInBytes(String key, long fallback, long min, long max) {
-    keyRecorder.recordOptionalKey(
-        fullKeyPath(key),
-        "size, "
-            + SettingsDocumentation.formatSize(min)
-            + " to "
-            + SettingsDocumentation.formatSize(max),
-        SettingsDocumentation.formatSize(fallback));
-    long size = readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getBytes("v"));
-    return checkRangeOrUseFallback(
-        key,
-        size,
-        fallback,
-        size >= min && size <= max,
-        SettingsDocumentation.formatSize(min) + " and " + SettingsDocumentation.formatSize(max));
+    return readInRange(key, fallback, min, max, Config::getInt, String::valueOf);
   }
 
   @Override
   public Duration duration(String key, Duration fallback, Duration min, Duration max) {
-    keyRecorder.recordOptionalKey(
-        fullKeyPath(key),
-        "duration, "
-            + SettingsDocumentation.formatDuration(min)
-            + " to "
-            + SettingsDocumentation.formatDuration(max),
-        SettingsDocumentation.formatDuration(fallback));
-    Duration time =
-        readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getDuration("v"));
-    boolean fits = time.compareTo(min) >= 0 && time.compareTo(max) <= 0;
-    return checkRangeOrUseFallback(
-        key,
-        time,
-        fallback,
-        fits,
-        SettingsDocumentation.formatDuration(min)
-            + " and "
-            + SettingsDocumentation.formatDuration(max));
+    return readInRange(key, fallback, min, max, Config::getDuration, Setting::format);
   }
 
   @Override
   public Path path(String key, String fallback) {
     String text = checkNotSetToEmptyString(key, string(key, fallback));
-    keyRecorder.recordOptionalKey(fullKeyPath(key), "path", fallback);
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {
@@ -264,8 +239,7 @@ final class ConfigSection implements KindSettings {
 
   @Override
   public List<String> strings(String key, List<String> fallback) {
-    keyRecorder.recordOptionalKey(fullKeyPath(key), "list", String.join(", ", fallback));
-    return readAndStoreEffectiveValue(key, fallback, () -> valueAsConfig(key).getStringList("v"));
+    return read(key, fallback, Config::getStringList);
   }
 
   /** Returns whether the value is {@code []}, as opposed to missing or of another type. */
@@ -273,11 +247,7 @@ final class ConfigSection implements KindSettings {
     return value(key) instanceof ConfigList list && list.isEmpty();
   }
 
-  /**
-   * Reads a list of strings, treating a single string as a list of one. Returns an empty list if
-   * the key is missing.
-   */
-  List<String> readStringOrStringList(String key) {
+  private List<String> readOneOrMany(String key) {
     ConfigValue value = value(key);
     boolean one = value != null && value.valueType() != ConfigValueType.LIST;
     return one ? List.of(string(key, "")) : strings(key, List.of());
@@ -286,19 +256,14 @@ final class ConfigSection implements KindSettings {
   @Override
   public <E extends Enum<E>> E word(String key, E fallback, Class<E> type) {
     String text = string(key, fallback.name());
-    keyRecorder.recordOptionalKey(
-        fullKeyPath(key),
-        SettingsDocumentation.describeEnumValues(type.getEnumConstants()),
-        fallback.name().toLowerCase(Locale.ROOT));
-    for (E constant : type.getEnumConstants()) {
-      if (constant.name().equalsIgnoreCase(text)) {
-        values.put(fullKeyPath(key), constant.name().toLowerCase(Locale.ROOT));
-        return constant;
-      }
-    }
     List<String> words = new ArrayList<>();
     for (E constant : type.getEnumConstants()) {
-      words.add(constant.name().toLowerCase(Locale.ROOT));
+      String word = constant.name().toLowerCase(Locale.ROOT);
+      if (constant.name().equalsIgnoreCase(text)) {
+        values.put(fullKeyPath(key), word);
+        return constant;
+      }
+      words.add(word);
     }
     addProblem(originOf(key), key, "must be one of " + words + ", not \"" + text + "\"");
     return fallback;
@@ -309,12 +274,6 @@ final class ConfigSection implements KindSettings {
     return fullKeyPath(key).replaceFirst("^ssyncd\\.", "");
   }
 
-  /**
-   * Records a configuration error for the key, without throwing.
-   *
-   * @param what the rest of the error message after the key's name, such as "must be an absolute
-   *     path"
-   */
   @Override
   public void wrong(String key, String what) {
     known.add(key);
@@ -348,39 +307,28 @@ final class ConfigSection implements KindSettings {
 
   private @Nullable ConfigValue value(String key) {
     known.add(key);
-    keyRecorder.recordKeyIfAbsent(fullKeyPath(key));
     ConfigValue value = object == null ? null : object.get(key);
     return value == null || value.valueType() == ConfigValueType.NULL ? null : value;
   }
 
-  private Config valueAsConfig(String key) {
-    ConfigValue value = value(key);
-    if (value == null) {
-      throw new IllegalStateException(key + " was read although it is not set");
-    }
-    return value.atKey("v");
-  }
-
-  private <T> T readAndStoreEffectiveValue(String key, T fallback, Supplier<T> read) {
-    T found = readOrDefault(key, fallback, read);
+  private <T> T read(String key, T fallback, BiFunction<Config, String, T> getter) {
+    T found = readOrDefault(key, fallback, getter);
     values.put(
         fullKeyPath(key),
-        found instanceof Duration time
-            ? SettingsDocumentation.formatDuration(time)
-            : String.valueOf(found));
+        found instanceof Duration time ? Setting.format(time) : String.valueOf(found));
     return found;
   }
 
-  private <T> T readOrDefault(String key, T fallback, Supplier<T> read) {
-    if (value(key) == null) {
+  private <T> T readOrDefault(String key, T fallback, BiFunction<Config, String, T> getter) {
+    ConfigValue value = value(key);
+    if (value == null) {
       return fallback;
     }
     try {
-      return read.get();
+      return getter.apply(value.atKey("v"), "v");
     } catch (ConfigException e) {
-      // The exception message has the form "FILE: LINE: v ...", where "v" is the dummy key under
-      // which valueAsConfig wraps the value. Strip that prefix, because addProblem adds the real
-      // location and key.
+      // The message has the form "FILE: LINE: v ...", with the dummy key from above. Strip that
+      // prefix, because addProblem adds the real location and key.
       String message = String.valueOf(e.getMessage());
       int at = message.indexOf(": v ");
       String what = at >= 0 ? message.substring(at + 4) : message.replaceFirst("^.*?: \\d+: ", "");
@@ -389,13 +337,19 @@ final class ConfigSection implements KindSettings {
     }
   }
 
-  private <T> T checkRangeOrUseFallback(
-      String key, T value, T fallback, boolean isInRange, String rangeDescription) {
-    if (isInRange) {
+  private <T extends Comparable<T>> T readInRange(
+      String key,
+      T fallback,
+      T min,
+      T max,
+      BiFunction<Config, String, T> getter,
+      Function<T, String> format) {
+    T value = read(key, fallback, getter);
+    if (value.compareTo(min) >= 0 && value.compareTo(max) <= 0) {
       return value;
     }
-    addProblem(
-        originOf(key), key, "must be between " + rangeDescription + ", not " + string(key, ""));
+    String range = format.apply(min) + " and " + format.apply(max);
+    wrong(key, "must be between " + range + ", not " + string(key, ""));
     return fallback;
   }
 
@@ -428,6 +382,11 @@ final class ConfigSection implements KindSettings {
     if (!problems.contains(problem)) {
       problems.add(problem);
     }
+  }
+
+  /** Formats a size in configuration file syntax, such as {@code 16 MiB}. */
+  private static String formatSize(long bytes) {
+    return bytes % (1024 * 1024) == 0 ? bytes / (1024 * 1024) + " MiB" : bytes + " bytes";
   }
 
   static String formatOrigin(ConfigOrigin where) {

@@ -1,16 +1,24 @@
 package io.ssyncd.daemon.settings;
 
+import static io.ssyncd.directories.DirectoryConfig.MIN_SETTLE;
+import static java.time.Duration.ofDays;
+import static java.time.Duration.ofHours;
+import static java.time.Duration.ofMillis;
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+
 import io.ssyncd.data.Dataset;
 import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,8 +26,90 @@ import org.jspecify.annotations.Nullable;
  * class does not check that they exist, because a missing disk must not stop session replication.
  */
 final class DirectoriesSection {
-  private static final Duration SECOND = Duration.ofSeconds(1);
-  private static final Duration DAY = Duration.ofDays(1);
+  static final SettingGroup SETTINGS = new SettingGroup("directories.sets.NAME");
+
+  private static final Setting<Optional<Path>> PATH =
+      SETTINGS.add(
+          ConfigSection.requiredPath("path"),
+          "Names the shared directory, which must exist. It must not be a system directory, contain"
+              + " ssyncd's own files, or overlap with another replicated directory. ssyncd keeps"
+              + " its own files in the subdirectory .ssyncd. The path may differ between members,"
+              + " and its own owner, mode and ACLs are not replicated.");
+  private static final Setting<List<String>> MEMBERS =
+      SETTINGS.add(
+          Setting.list("members").withDefaultText("all balancers"),
+          "Lists the members that hold the directory. A witness holds it only if it is listed"
+              + " here.");
+  private static final Setting<List<String>> RECEIVE_ONLY =
+      SETTINGS.add(
+          Setting.list("receive-only"),
+          "Lists the directory's members that never publish their local changes, such as a backup"
+              + " host.");
+  private static final Setting<List<String>> EXCLUDE =
+      SETTINGS.add(
+          Setting.list("exclude"),
+          "Lists patterns for file names or relative paths that are not replicated; * and ? are"
+              + " wildcards. A pattern with a slash, such as /tmp or a/b, matches from the top of"
+              + " the directory. No name is excluded by default.");
+  private static final Setting<Duration> SETTLE =
+      SETTINGS.add(
+          Setting.duration("settle", ofMillis(500), MIN_SETTLE, ofHours(1)),
+          "Sets how long a closed file must stay unchanged before ssyncd publishes it.");
+  private static final Setting<Long> BIG_FILE =
+      SETTINGS.add(
+          ConfigSection.size("big-file", 128L << 20, 1L << 20, 1L << 40),
+          "Sets the size from which a file waits for big-settle instead of settle.");
+  private static final Setting<Duration> BIG_SETTLE =
+      SETTINGS.add(
+          Setting.duration("big-settle", ofMinutes(1), MIN_SETTLE, ofDays(1)),
+          "Sets how long a big file must stay unchanged before ssyncd publishes it.");
+  private static final Setting<Duration> COPY_OPEN_AFTER =
+      SETTINGS.add(
+          Setting.text("copy-open-after", "off")
+              .withType("duration, 1 s to 720 h, or off")
+              .map(
+                  (set, key, text) ->
+                      text.equals("off")
+                          ? Duration.ZERO
+                          : set.duration(key, ofSeconds(1), ofSeconds(1), ofDays(30))),
+          "Sets how long a file may stay open or keep changing, as a log does, before ssyncd"
+              + " publishes it anyway. The other members may then receive a partly written file.");
+  private static final Setting<Duration> RESCAN =
+      SETTINGS.add(
+          Setting.duration("rescan", ofHours(1), ofSeconds(1), ofDays(30)),
+          "Sets the interval of full scans, which find the changes that inotify did not report.");
+  private static final Setting<Duration> TRASH =
+      SETTINGS.add(
+          Setting.duration("trash", ofDays(7), ofSeconds(1), ofDays(365)),
+          "Sets how long a member keeps the files that other members deleted or replaced. They are"
+              + " dropped earlier if current files need the space. The losers of conflicts never"
+              + " expire.");
+  private static final Setting<Integer> MAX_DELETE =
+      SETTINGS.add(
+          ConfigSection.percentage("max-delete", 10, 100),
+          "Sets the share of the files that a member may delete within an hour. Beyond this share"
+              + " and 100 files, or if the directory is emptied, the member holds its deletions"
+              + " until you run ssyncdctl directories confirm or restore. Files that were created"
+              + " and deleted within ten minutes do not count towards the share. The value 100 %"
+              + " disables both checks.");
+  private static final Setting<List<String>> MAX_DELETE_EXEMPT =
+      SETTINGS.add(
+          Setting.list("max-delete-exempt"),
+          "Lists patterns, written as in exclude, for replicated paths that max-delete does not"
+              + " count, such as /cache. Emptying the whole directory is still held. The list may"
+              + " differ between members.");
+  private static final Setting<Integer> MIN_FREE =
+      SETTINGS.add(
+          ConfigSection.percentage("min-free", 5, 99),
+          "Sets the minimum free space in the directory's file system. To keep it free, the member"
+              + " drops files from its trash. If that would not suffice, it keeps the trash and"
+              + " pauses fetching. The trash also gives way to keep this share of the inodes free,"
+              + " and at least 1%.");
+  private static final Setting<Duration> MAX_LAG =
+      SETTINGS.add(
+          Setting.duration("max-lag", ofMinutes(1), ofSeconds(1), ofDays(1)),
+          "Sets how long a change may wait to be scanned, published or fetched before ssyncdctl"
+              + " status exits with 1. Open and settling files do not count.");
 
   private final @Nullable LogConfig log;
   private final ReplicatedPathValidator paths;
@@ -59,57 +149,58 @@ final class DirectoriesSection {
   }
 
   private DirectoryConfig readDirectory(String name, ConfigSection set) {
-    Path path = set.path("path", "");
-    if (!set.required("path").isEmpty()) {
+    Optional<Path> configured = PATH.read(set);
+    Path path = configured.orElse(Path.of(""));
+    if (configured.isPresent()) {
       if (path.isAbsolute() && Files.exists(path) && !Files.isDirectory(path)) {
-        set.wrong("path", "is not a directory");
+        PATH.reject(set, "is not a directory");
       } else {
         paths
             .validateAndRegisterReplicatedPath(
                 "the path of shared directory " + name, path, Map.of())
-            .ifPresent(why -> set.wrong("path", why));
+            .ifPresent(why -> PATH.reject(set, why));
       }
     }
-    List<String> members = readMembers(set, "members");
-    if (set.isEmptyList("members")) {
-      set.wrong("members", "is empty; remove it to share the directory among all balancers");
+    List<String> members = FilesSection.readMembers(set, MEMBERS, log, /* allowsWitnesses= */ true);
+    if (set.isEmptyList(MEMBERS.key())) {
+      MEMBERS.reject(set, "is empty; remove it to share the directory among all balancers");
     }
-    List<String> receiveOnly = readMembers(set, "receive-only");
+    List<String> receiveOnly =
+        FilesSection.readMembers(set, RECEIVE_ONLY, log, /* allowsWitnesses= */ true);
     checkReceiveOnly(set, members, receiveOnly);
-    DirectoryConfig defaults = DirectoryConfig.withDefaults(name, path);
-    Duration settle =
-        set.duration("settle", defaults.settle(), DirectoryConfig.MIN_SETTLE, Duration.ofHours(1));
+    Duration settle = SETTLE.read(set);
     DirectoryConfig config =
         new DirectoryConfig(
             name,
             path,
             members,
             receiveOnly,
-            readPatterns(set, "exclude", "exclude", path),
+            readPatterns(set, EXCLUDE, "exclude", path),
             settle,
-            set.readSizeInBytes("big-file", defaults.bigFileBytes(), 1L << 20, 1L << 40),
-            set.duration("big-settle", defaults.bigSettle(), DirectoryConfig.MIN_SETTLE, DAY),
-            readCopyOpenAfter(set),
-            set.duration("rescan", defaults.rescan(), SECOND, Duration.ofDays(30)),
-            set.duration("trash", defaults.trash(), SECOND, Duration.ofDays(365)),
-            set.percent("max-delete", defaults.maxDeletePercent(), 100),
-            readPatterns(set, "max-delete-exempt", "exempt", path),
-            set.percent("min-free", defaults.minFreePercent(), 99),
-            set.duration("max-lag", defaults.maxLag(), SECOND, DAY));
+            BIG_FILE.read(set),
+            BIG_SETTLE.read(set),
+            COPY_OPEN_AFTER.read(set),
+            RESCAN.read(set),
+            TRASH.read(set),
+            MAX_DELETE.read(set),
+            readPatterns(set, MAX_DELETE_EXEMPT, "exempt", path),
+            MIN_FREE.read(set),
+            MAX_LAG.read(set));
     set.reportUnknownKeys();
     return config;
   }
 
   /** Also refuses patterns in a shell's syntax, which would silently match nothing. */
-  private static List<String> readPatterns(ConfigSection set, String key, String verb, Path path) {
-    List<String> patterns = FilesSection.readPatterns(set, key, verb, path, "shared directory");
+  private static List<String> readPatterns(
+      ConfigSection set, Setting<List<String>> setting, String verb, Path path) {
+    List<String> patterns = FilesSection.readPatterns(set, setting, verb, path, "shared directory");
     for (String each : patterns) {
       if (each.startsWith("./")) {
-        set.wrong(
-            key, "has \"" + each + "\": start it with / to match only at the top of the directory");
+        setting.reject(
+            set, "has \"" + each + "\": start it with / to match only at the top of the directory");
       } else if (each.contains("[") || each.contains("{")) {
-        set.wrong(
-            key,
+        setting.reject(
+            set,
             "has \""
                 + each
                 + "\": the only wildcards are * and ?. List each alternative, or match a bracket"
@@ -117,28 +208,6 @@ final class DirectoriesSection {
       }
     }
     return patterns;
-  }
-
-  private static Duration readCopyOpenAfter(ConfigSection set) {
-    String key = "copy-open-after";
-    return set.string(key, "off").equals("off")
-        ? Duration.ZERO
-        : set.duration(key, SECOND, SECOND, Duration.ofDays(30));
-  }
-
-  private List<String> readMembers(ConfigSection set, String key) {
-    List<String> members = set.strings(key, List.of());
-    Set<String> seen = new HashSet<>();
-    for (String member : members) {
-      if (!seen.add(member)) {
-        set.wrong(key, "names " + member + " twice");
-      } else if (log != null && !log.members().containsKey(member)) {
-        set.wrong(
-            key,
-            "names " + member + ", which is not in cluster.members: " + log.members().keySet());
-      }
-    }
-    return members;
   }
 
   private void checkReceiveOnly(ConfigSection set, List<String> members, List<String> receiveOnly) {
@@ -154,14 +223,14 @@ final class DirectoriesSection {
             : members;
     for (String member : receiveOnly) {
       if (log.members().containsKey(member) && !holders.contains(member)) {
-        set.wrong(
-            "receive-only",
+        RECEIVE_ONLY.reject(
+            set,
             "names %s, which is not among the directory's members %s; list it in members too"
                 .formatted(member, holders));
       }
     }
     if (receiveOnly.containsAll(holders)) {
-      set.wrong("receive-only", "names all members of the directory, so none could publish a file");
+      RECEIVE_ONLY.reject(set, "names all members of the directory, so none could publish a file");
     }
   }
 }

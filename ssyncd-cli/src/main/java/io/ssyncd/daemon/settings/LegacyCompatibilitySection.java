@@ -4,6 +4,9 @@ import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.LegacyPairWarning;
+import io.ssyncd.source.KindSettings;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,6 +19,20 @@ import org.jspecify.annotations.Nullable;
  * C++ ssyncd.
  */
 final class LegacyCompatibilitySection {
+  static final SettingGroup SETTINGS = new SettingGroup("legacy");
+
+  private static final Setting<Optional<HostPort>> LISTEN =
+      SETTINGS.add(
+          Setting.of("listen", "HOST:PORT", "", LegacyCompatibilitySection::readAddress),
+          "Sets the address on which the leader sends sessions, unencrypted, to standby balancers"
+              + " that still run the older C++ ssyncd during a migration. The port must differ from"
+              + " the Raft port. Required if the section legacy is present.");
+  private static final Setting<List<AddressRange>> ALLOW =
+      SETTINGS.add(
+          Setting.list("allow").map(LegacyCompatibilitySection::parseRanges),
+          "Lists the IP addresses or CIDR ranges that may connect to legacy.listen. Required if the"
+              + " section legacy is present.");
+
   private LegacyCompatibilitySection() {}
 
   /**
@@ -29,24 +46,20 @@ final class LegacyCompatibilitySection {
       ConfigSection control,
       @Nullable LogConfig log,
       List<Warning> warnings) {
-    Optional<Path> socket = Optional.empty();
-    if (control.has("legacy-socket")) {
-      Path path = control.path("legacy-socket", "/tmp/ssyncd_path");
-      if (path.isAbsolute()) {
-        socket = Optional.of(path);
-      } else {
-        control.wrong("legacy-socket", "must be an absolute path, not " + path);
-      }
+    Optional<Path> socket = ControlSection.LEGACY_SOCKET.read(control);
+    if (socket.isPresent() && !socket.get().isAbsolute()) {
+      ControlSection.LEGACY_SOCKET.reject(control, "must be an absolute path, not " + socket.get());
     }
     if (!legacy.present()) {
       return new Settings.Legacy(socket, Optional.empty(), List.of());
     }
-    Optional<HostPort> listen = HostPort.parse(legacy.required("listen"), 1);
-    if (listen.isEmpty() && legacy.has("listen")) {
-      legacy.wrong("listen", HostPort.EXPECTED + ", not \"" + legacy.string("listen", "") + "\"");
+    Optional<HostPort> listen = LISTEN.read(legacy);
+    if (listen.isPresent() && log != null && log.listenAddress().port() == listen.get().port()) {
+      LISTEN.reject(
+          legacy,
+          "needs its own port, because " + listen.get().port() + " is this member's Raft port");
     }
-    listen.ifPresent(at -> checkPortDiffersFromRaft(legacy, at, log));
-    List<AddressRange> allow = readAllowedRanges(legacy);
+    List<AddressRange> allow = ALLOW.read(legacy);
     legacy.reportUnknownKeys();
     listen.ifPresent(
         at ->
@@ -64,35 +77,34 @@ final class LegacyCompatibilitySection {
         socket, listen.map(at -> InetSocketAddress.createUnresolved(at.host(), at.port())), allow);
   }
 
-  private static void checkPortDiffersFromRaft(
-      ConfigSection legacy, HostPort legacyAddress, @Nullable LogConfig log) {
-    if (log != null && log.listenAddress().port() == legacyAddress.port()) {
-      legacy.wrong(
-          "listen",
-          "needs its own port, because " + legacyAddress.port() + " is this member's Raft port");
+  private static Optional<HostPort> readAddress(KindSettings legacy, String key) {
+    Optional<HostPort> address = HostPort.parse(legacy.required(key), 1);
+    if (address.isEmpty() && legacy.has(key)) {
+      legacy.wrong(key, HostPort.EXPECTED + ", not \"" + legacy.string(key, "") + "\"");
     }
+    return address;
   }
 
-  private static List<AddressRange> readAllowedRanges(ConfigSection legacy) {
+  private static List<AddressRange> parseRanges(
+      KindSettings legacy, String key, List<String> texts) {
     List<AddressRange> ranges = new ArrayList<>();
-    for (String text : legacy.strings("allow", List.of())) {
+    for (String text : texts) {
       try {
         AddressRange range = AddressRange.parse(text);
         if (range.prefix() == 0) {
           legacy.wrong(
-              "allow",
+              key,
               "must list only the legacy backups, but this range matches every address: " + text);
         } else {
           ranges.add(range);
         }
       } catch (IllegalArgumentException e) {
-        legacy.wrong("allow", "must be a list of IP addresses or CIDR ranges; " + e.getMessage());
+        legacy.wrong(key, "must be a list of IP addresses or CIDR ranges; " + e.getMessage());
       }
     }
     if (ranges.isEmpty()) {
       legacy.wrong(
-          "allow",
-          "is missing; list the IP addresses of the legacy backups, such as [\"10.0.0.2\"]");
+          key, "is missing; list the IP addresses of the legacy backups, such as [\"10.0.0.2\"]");
     }
     return ranges;
   }

@@ -1,5 +1,8 @@
 package io.ssyncd.daemon.settings;
 
+import static io.ssyncd.source.settings.CommonKindSettings.MAX_ENTRIES;
+import static io.ssyncd.source.settings.CommonKindSettings.MAX_SESSIONS;
+
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.session.Feed;
@@ -36,9 +39,30 @@ record RecordKindSection(
     Map<Feed, Boolean> standbySyncOverrides,
     Duration standbySyncInterval) {
   static RecordKindSection read(Kind kind, ConfigSection section) {
-    return kind.isProxy()
-        ? readPoundSection(kind, section)
-        : readKernelRecordsSection(kind, section);
+    List<Feed> feeds = new ArrayList<>();
+    Map<Feed, Boolean> standbySyncOverrides = new TreeMap<>();
+    if (kind.isProxy()) {
+      ConfigSection farms = section.section("farms");
+      for (String name : farms.names()) {
+        try {
+          Feed feed = Feed.of(new Scope(kind, name));
+          feeds.add(feed);
+          CommonKindSettings.FARM_STANDBY_SYNC
+              .read(farms.section(name))
+              .ifPresent(continuous -> standbySyncOverrides.put(feed, continuous));
+        } catch (IllegalArgumentException e) {
+          farms.wrong(name, "is not a valid farm name: " + e.getMessage());
+        }
+      }
+    } else if (CommonKindSettings.ENABLED.read(section)) {
+      feeds.add(new Feed(kind, Feed.ALL_TABLES));
+    }
+    return new RecordKindSection(
+        feeds,
+        (kind.isProxy() ? MAX_SESSIONS : MAX_ENTRIES).read(section),
+        CommonKindSettings.STANDBY_SYNC.read(section),
+        standbySyncOverrides,
+        CommonKindSettings.standbySyncInterval(kind).read(section));
   }
 
   /**
@@ -53,39 +77,5 @@ record RecordKindSection(
         HostWarning.SECTION_NOT_ENABLED.createWarning(
             "The section %1$s lacks enabled = true, so this member does not replicate %1$s records automatically. Set %1$s.enabled = true to replicate them, or false to silence this warning."
                 .formatted(kind.word())));
-  }
-
-  private static RecordKindSection readPoundSection(Kind kind, ConfigSection section) {
-    List<Feed> feeds = new ArrayList<>();
-    Map<Feed, Boolean> standbySyncOverrides = new TreeMap<>();
-    ConfigSection farms = section.section("farms");
-    for (String name : farms.names()) {
-      try {
-        Feed feed = Feed.of(new Scope(kind, name));
-        feeds.add(feed);
-        CommonKindSettings.FARM_STANDBY_SYNC
-            .read(farms.section(name))
-            .ifPresent(continuous -> standbySyncOverrides.put(feed, continuous));
-      } catch (IllegalArgumentException e) {
-        farms.wrong(name, "is not a valid farm name: " + e.getMessage());
-      }
-    }
-    return new RecordKindSection(
-        feeds,
-        CommonKindSettings.MAX_SESSIONS.read(section),
-        CommonKindSettings.STANDBY_SYNC.read(section),
-        standbySyncOverrides,
-        CommonKindSettings.standbySyncInterval(kind).read(section));
-  }
-
-  private static RecordKindSection readKernelRecordsSection(Kind kind, ConfigSection section) {
-    return new RecordKindSection(
-        CommonKindSettings.ENABLED.read(section)
-            ? List.of(new Feed(kind, Feed.ALL_TABLES))
-            : List.of(),
-        CommonKindSettings.MAX_ENTRIES.read(section),
-        CommonKindSettings.STANDBY_SYNC.read(section),
-        Map.of(),
-        CommonKindSettings.standbySyncInterval(kind).read(section));
   }
 }

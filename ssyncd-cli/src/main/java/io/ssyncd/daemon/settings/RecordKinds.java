@@ -10,6 +10,7 @@ import io.ssyncd.sink.recent.RecentSection;
 import io.ssyncd.source.KindSettings;
 import java.nio.file.Path;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -55,6 +56,10 @@ public final class RecordKinds {
    */
   public static void add(Kind kind, Reader reader) {
     ALL.put(kind, reader);
+  }
+
+  static List<String> names() {
+    return ALL.keySet().stream().map(Kind::word).toList();
   }
 
   static SortedMap<Kind, Reader> readersByKind() {

@@ -1,7 +1,6 @@
 package io.ssyncd.daemon.settings;
 
 import com.typesafe.config.Config;
-import com.typesafe.config.ConfigObject;
 import io.ssyncd.daemon.hooks.HookConfig;
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.directories.DirectoryConfig;
@@ -19,6 +18,9 @@ import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.settings.CommonKindSettings;
+import io.ssyncd.source.settings.Reload;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -43,12 +45,36 @@ import java.util.stream.Collectors;
  * default.
  */
 public final class SettingsFile {
-  /** Describes the effect of leaving {@code follower.cpu-percent} unset. */
-  static final String DEFAULT_CPU_LIMIT = "10, and no limit for HAProxy";
-
   public static final int MAX_BYTES = 1024 * 1024;
 
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
+
+  static final SettingGroup TOP_LEVEL = new SettingGroup("");
+  static final SettingGroup FOLLOWER = new SettingGroup("follower", Reload.REPLICATION);
+  static final SettingGroup METRICS = new SettingGroup("metrics", Reload.METRICS);
+
+  static final Setting<String> NODE =
+      TOP_LEVEL.add(
+          Setting.requiredText("node"),
+          "Sets this member's name. It must be one of the names in cluster.members.");
+  private static final Setting<Path> DATA_DIR =
+      TOP_LEVEL.add(
+          Setting.path("data-dir", "/var/lib/ssyncd"),
+          "Sets the directory for the Raft log and its snapshots, which need a few hundred MB. The"
+              + " daemon creates the directory, and only the daemon's user can access it. Two"
+              + " daemons cannot share one directory.");
+  private static final Setting<Integer> CPU_PERCENT =
+      FOLLOWER.add(
+          Setting.integer("cpu-percent", 10, 1, 100)
+              .withDefaultText("10, and no limit for HAProxy"),
+          "Sets the CPU limit for standby sync (a follower's continuous writes to the proxy and the"
+              + " kernel), in percent of one core. The limit covers writes to HAProxy only if you"
+              + " set this key, even to 10.");
+  private static final Setting<String> METRICS_LISTEN =
+      METRICS.add(
+          Setting.text("listen", "127.0.0.1:7780").withType("HOST:PORT or off"),
+          "Sets the address on which to serve Prometheus metrics, the status page and /ready. The"
+              + " value off disables them.");
 
   private final List<String> problems = new ArrayList<>();
   private final List<Warning> warnings = new ArrayList<>();
@@ -89,12 +115,7 @@ public final class SettingsFile {
     Config config = ConfigFileParser.resolveSubstitutions(unresolvedConfig, file);
     SettingsFile reader = new SettingsFile(file);
     ConfigSection root =
-        ConfigSection.root(
-            config.root(),
-            unresolvedConfig.root(),
-            reader.problems,
-            ConfigKeyRecorder.NO_OP,
-            reader.values);
+        ConfigSection.root(config.root(), unresolvedConfig.root(), reader.problems, reader.values);
     ConfigSection ssyncd = root.section("ssyncd");
     if (!ssyncd.present() && reader.problems.isEmpty()) {
       throw new SettingsException(
@@ -116,21 +137,9 @@ public final class SettingsFile {
     return settings;
   }
 
-  /**
-   * Runs the parser only to record which keys it requests, for generating the configuration
-   * reference. Validation errors are ignored.
-   */
-  static void discoverConfigKeys(ConfigObject file, ConfigKeyRecorder keyRecorder) {
-    SettingsFile reader = new SettingsFile(Path.of(""));
-    Settings unused =
-        reader.readSettings(
-            ConfigSection.root(file, file, reader.problems, keyRecorder, reader.values)
-                .section("ssyncd"));
-  }
-
   private Settings readSettings(ConfigSection ssyncd) {
-    String node = ssyncd.required("node");
-    Path dataDir = ssyncd.path("data-dir", "/var/lib/ssyncd");
+    String node = NODE.read(ssyncd);
+    Path dataDir = DATA_DIR.read(ssyncd);
     Settings.Control control = ControlSection.read(ssyncd.section("control"));
     warnings.addAll(control.warnings());
     SortedMap<Kind, RecordKindSection> kinds = new TreeMap<>();
@@ -152,40 +161,22 @@ public final class SettingsFile {
       checkActiveActive(ssyncd.section(Kind.HAPROXY.word()), kinds);
     }
     addOverrideKinds(endpoints, kinds);
-    Duration digestEvery =
-        ssyncd
-            .section("cluster")
-            .duration(
-                "digest-interval",
-                NodeConfig.DIGEST_EVERY,
-                Duration.ofSeconds(1),
-                Duration.ofDays(1));
-    Duration commitInterval =
-        ssyncd
-            .section("cluster")
-            .duration(
-                "commit-interval",
-                NodeConfig.COMMIT_INTERVAL,
-                Duration.ZERO,
-                Duration.ofMillis(250));
-    Duration clockLimit =
-        ssyncd
-            .section("cluster")
-            .duration(
-                "clock-limit", NodeConfig.CLOCK_LIMIT, Duration.ofMillis(1), Duration.ofHours(1));
-    ClusterSection cluster = new ClusterSection(warnings);
-    Optional<LogConfig> log = cluster.read(ssyncd.section("cluster"), ssyncd, node, dataDir);
+    ConfigSection cluster = ssyncd.section("cluster");
+    Duration digestEvery = ClusterSection.DIGEST_INTERVAL.read(cluster);
+    Duration commitInterval = ClusterSection.COMMIT_INTERVAL.read(cluster);
+    Duration clockLimit = ClusterSection.CLOCK_LIMIT.read(cluster);
+    Optional<LogConfig> log = ClusterSection.read(ssyncd, node, dataDir, warnings);
     Promotion promotion = PromotionSection.read(ssyncd.section("promotion"));
     ConfigSection follower = ssyncd.section("follower");
-    int cpuPercent = follower.integer("cpu-percent", 10, 1, 100);
+    int cpuPercent = CPU_PERCENT.read(follower);
     Set<Kind> exemptFromCpuLimit =
         kinds.keySet().stream()
             .filter(Kind::isOverride)
             .collect(Collectors.toCollection(TreeSet::new));
-    if (!follower.has("cpu-percent")) {
+    if (!CPU_PERCENT.isSet(follower)) {
       exemptFromCpuLimit.add(Kind.HAPROXY);
       // A reload compares these values, and must notice an explicit limit that equals the default.
-      values.put("ssyncd.follower.cpu-percent", DEFAULT_CPU_LIMIT);
+      values.put("ssyncd.follower.cpu-percent", CPU_PERCENT.defaultValue());
     }
     follower.reportUnknownKeys();
     HookConfig hooks = HooksSection.read(ssyncd.section("hooks"));
@@ -242,7 +233,7 @@ public final class SettingsFile {
             commitInterval);
     return new Settings(
         nodeConfig,
-        cluster.minFreeBytes(),
+        ClusterSection.MIN_FREE.read(cluster),
         control,
         endpoints,
         hooks,
@@ -322,8 +313,9 @@ public final class SettingsFile {
         new ReplicatedPathValidator(dataDir).forbidReplicatingFile("the configuration file", file);
     log.ifPresent(pathValidator::forbidReplicatingTlsFiles);
     ConfigSection cluster = ssyncd.section("cluster");
-    if (cluster.has("key-file")) {
-      pathValidator.forbidReplicatingFile("cluster.key-file", cluster.path("key-file", ""));
+    if (ClusterSection.KEY_FILE.isSet(cluster)) {
+      pathValidator.forbidReplicatingFile(
+          "cluster.key-file", ClusterSection.KEY_FILE.read(cluster));
     }
     hooks
         .commands()
@@ -372,14 +364,14 @@ public final class SettingsFile {
   }
 
   private Optional<InetSocketAddress> readMetricsAddress(ConfigSection metrics) {
-    String listen = metrics.string("listen", "127.0.0.1:7780");
+    String listen = METRICS_LISTEN.read(metrics);
     metrics.reportUnknownKeys();
     if (listen.equals("off")) {
       return Optional.empty();
     }
     Optional<HostPort> at = HostPort.parse(listen, 0);
     if (at.isEmpty()) {
-      metrics.wrong("listen", HostPort.EXPECTED + " or off, not \"" + listen + "\"");
+      METRICS_LISTEN.reject(metrics, HostPort.EXPECTED + " or off, not \"" + listen + "\"");
     }
     return at.map(a -> new InetSocketAddress(a.host(), a.port()));
   }

@@ -1,5 +1,7 @@
 package io.ssyncd.daemon.settings;
 
+import static io.ssyncd.daemon.settings.ClusterSection.KEY_FILE;
+
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.io.DiskErrors;
@@ -10,6 +12,8 @@ import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.HostWarning;
+import io.ssyncd.source.settings.Setting;
+import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -30,6 +34,30 @@ final class TransportSecuritySettings {
       " Any local user on a member's host can also impersonate that member; set cluster.key-file to"
           + " prevent this.";
 
+  static final SettingGroup SETTINGS = new SettingGroup("cluster.tls");
+
+  private static final Setting<Boolean> ENABLED =
+      SETTINGS.add(
+          Setting.bool("enabled", true),
+          "Chooses whether members use TLS. Without TLS, anyone with access to the network path can"
+              + " read or forge sessions. The section cluster.tls may be omitted only if all"
+              + " members use loopback addresses.");
+  private static final Setting<Path> CERTIFICATE =
+      SETTINGS.add(
+          Setting.path("certificate", ""),
+          "Names the file with this member's certificate in PEM format, as created by ssyncd tls"
+              + " init. Required with TLS.");
+  private static final Setting<Path> KEY =
+      SETTINGS.add(
+          Setting.path("key", ""),
+          "Names the file with this member's private key in PEM format. Only the daemon's user"
+              + " should be able to read it. Required with TLS.");
+  private static final Setting<Path> CA =
+      SETTINGS.add(
+          Setting.path("ca", ""),
+          "Names the file with the certificate, in PEM format, of the CA that signed all members'"
+              + " certificates. Required with TLS.");
+
   private final List<Warning> warnings;
 
   TransportSecuritySettings(List<Warning> warnings) {
@@ -41,15 +69,15 @@ final class TransportSecuritySettings {
    * is configured or the file is unusable.
    */
   static Optional<SharedKey> readSharedKey(ConfigSection cluster) {
-    Path file = cluster.path("key-file", "");
-    if (!cluster.has("key-file")) {
+    Path file = KEY_FILE.read(cluster);
+    if (!KEY_FILE.isSet(cluster)) {
       return Optional.empty();
     }
     try {
       return Optional.of(SharedKey.read(file));
     } catch (IOException e) {
       rethrowIfDiskError(e);
-      cluster.wrong("key-file", "cannot be used: " + e.getMessage());
+      KEY_FILE.reject(cluster, "cannot be used: " + e.getMessage());
       return Optional.empty();
     }
   }
@@ -64,12 +92,12 @@ final class TransportSecuritySettings {
   Optional<TlsFiles> readTls(
       ConfigSection cluster, List<LogConfig.MemberAddress> addresses, Optional<MemberName> self) {
     ConfigSection tls = cluster.section("tls");
-    boolean enabled = tls.bool("enabled", /* fallback= */ true);
-    boolean files = tls.has("certificate") | tls.has("key") | tls.has("ca");
+    boolean enabled = ENABLED.read(tls);
+    boolean files = CERTIFICATE.isSet(tls) | KEY.isSet(tls) | CA.isSet(tls);
     if (tls.present() && enabled) {
-      if (cluster.has("key-file")) {
-        cluster.wrong(
-            "key-file",
+      if (KEY_FILE.isSet(cluster)) {
+        KEY_FILE.reject(
+            cluster,
             "cannot be combined with TLS, whose certificates already authenticate the members;"
                 + " remove cluster.key-file or disable TLS");
       }
@@ -92,13 +120,11 @@ final class TransportSecuritySettings {
       return Optional.empty();
     }
     boolean all =
-        !tls.required("certificate").isEmpty()
-            & !tls.required("key").isEmpty()
-            & !tls.required("ca").isEmpty();
-    Path certificate = tls.path("certificate", "");
-    Path key = tls.path("key", "");
-    Path ca = tls.path("ca", "");
-    return all ? Optional.of(new TlsFiles(certificate, key, ca)) : Optional.empty();
+        !tls.required(CERTIFICATE.key()).isEmpty()
+            & !tls.required(KEY.key()).isEmpty()
+            & !tls.required(CA.key()).isEmpty();
+    TlsFiles files = new TlsFiles(CERTIFICATE.read(tls), KEY.read(tls), CA.read(tls));
+    return all ? Optional.of(files) : Optional.empty();
   }
 
   private void validateCertificatesAndKey(ConfigSection tls, TlsFiles files, MemberName self) {
@@ -151,7 +177,7 @@ final class TransportSecuritySettings {
                 + " read or modify sessions. Configure cluster.tls.";
     warnings.add(
         ClusterWarning.PLAIN_TEXT.createWarning(
-            cluster.has("key-file") ? text : text + IMPERSONATION_WARNING));
+            KEY_FILE.isSet(cluster) ? text : text + IMPERSONATION_WARNING));
   }
 
   /**

@@ -54,7 +54,23 @@ class DirectoriesSectionTest {
   void omittedKeysTakeTheirDefaults() throws SettingsException {
     Settings settings = read("a", "", "");
     assertThat(settings.directories())
-        .containsExactly(DirectoryConfig.withDefaults("up", Path.of("/srv/up")));
+        .containsExactly(
+            new DirectoryConfig(
+                "up",
+                Path.of("/srv/up"),
+                List.of(),
+                List.of(),
+                List.of(),
+                Duration.ofMillis(500),
+                128L << 20,
+                Duration.ofMinutes(1),
+                Duration.ZERO,
+                Duration.ofHours(1),
+                Duration.ofDays(7),
+                10,
+                List.of(),
+                5,
+                Duration.ofMinutes(1)));
     assertThat(settings.dataPort()).isEqualTo(7778);
     assertThat(settings.data()).isEmpty();
     assertThat(read("a", "", "data.port = 9000").dataPort()).isEqualTo(9000);

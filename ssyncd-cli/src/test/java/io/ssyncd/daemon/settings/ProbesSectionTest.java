@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeConfig.Probes;
+import io.ssyncd.source.settings.Reload;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,7 +68,7 @@ class ProbesSectionTest {
     assertThat(settings.values().keySet())
         .filteredOn(key -> key.contains("promotion.probe"))
         .isNotEmpty()
-        .allMatch(key -> ReloadableKeys.isReloadable(key.replaceFirst("^ssyncd\\.", "")));
+        .allMatch(key -> SettingCatalog.reloadRule(key) == Reload.REPLICATION);
   }
 
   @ParameterizedTest

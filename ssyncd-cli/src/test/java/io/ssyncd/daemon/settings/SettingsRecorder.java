@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.settings;
 
+import io.ssyncd.source.settings.SettingGroup;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -19,7 +20,7 @@ public final class SettingsRecorder {
     Path baseline = Path.of(args[0]);
     Files.write(
         baseline.resolve("keys.txt"),
-        SettingsDocumentation.all().stream().map(Setting::path).sorted().toList());
+        SettingCatalog.all().stream().map(SettingGroup.Entry::path).sorted().toList());
     ReleasedConfigs configs = new ReleasedConfigs(Path.of(args[1]));
     for (Path config : ReleasedConfigs.listConfigFiles(baseline)) {
       Files.write(ReleasedConfigs.valuesFile(config), configs.values(config));

@@ -3,6 +3,7 @@ package io.ssyncd.directories.cluster;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.directories.DirectoryConfig;
+import io.ssyncd.directories.DirectoryConfigs;
 import io.ssyncd.directories.DirectoryStatus;
 import io.ssyncd.directories.DirectoryStatus.Peer;
 import io.ssyncd.directories.DirectoryStatus.State;
@@ -168,7 +169,7 @@ class DirectoryHealthTest {
   }
 
   static DirectoryConfig config(Path path, List<String> members) {
-    DirectoryConfig base = DirectoryConfig.withDefaults("uploads", path);
+    DirectoryConfig base = DirectoryConfigs.typical("uploads", path);
     return new DirectoryConfig(
         base.name(),
         path,

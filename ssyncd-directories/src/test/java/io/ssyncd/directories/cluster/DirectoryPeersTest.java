@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.directories.DirectoryConfig;
+import io.ssyncd.directories.DirectoryConfigs;
 import io.ssyncd.directories.DirectoryNetwork;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.tls.Authority;
@@ -72,7 +73,7 @@ class DirectoryPeersTest {
   @Test
   void rejectsAnotherHistoryAndAnUnknownDirectory() throws IOException {
     start("a", "id", config());
-    DirectoryConfig unknown = DirectoryConfig.withDefaults("other", directory);
+    DirectoryConfig unknown = DirectoryConfigs.typical("other", directory);
     try (DirectoryNetwork foreign = start("b", "another", config()).openNetwork(config());
         DirectoryNetwork misnamed = start("b", "id", unknown).openNetwork(unknown)) {
       assertThatThrownBy(() -> echo(foreign, "a", TIMEOUT)).hasMessageContaining("histories");

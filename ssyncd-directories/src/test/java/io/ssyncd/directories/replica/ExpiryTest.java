@@ -2,7 +2,7 @@ package io.ssyncd.directories.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.directories.DirectoryConfig;
+import io.ssyncd.directories.DirectoryConfigs;
 import io.ssyncd.directories.KeptFile.Reason;
 import io.ssyncd.directories.disk.Tree;
 import io.ssyncd.directories.index.DirectoryIndex;
@@ -38,7 +38,7 @@ class ExpiryTest {
     DirectoryIndex index = new DirectoryIndex(data.resolve("index.db"));
     store =
         new Store(
-            DirectoryConfig.withDefaults("uploads", root),
+            DirectoryConfigs.typical("uploads", root),
             "a",
             index,
             0,

@@ -8,7 +8,6 @@ import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftConfig.RecentTables;
 import io.ssyncd.source.settings.CommonKindSettings;
-import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.Setting;
 import io.ssyncd.source.settings.SettingGroup;
 import java.time.Duration;
@@ -42,12 +41,9 @@ public final class NftSection {
    */
   private static final Pattern RECENT = Pattern.compile("[^*?]*0x\\*[^*?]*");
 
-  public static final SettingGroup SETTINGS = new SettingGroup("nft", Reload.REPLICATION);
+  public static final SettingGroup SETTINGS =
+      CommonKindSettings.startGroup(Kind.NFT, "the elements of nftables maps");
 
-  private static final Setting<Boolean> ENABLED =
-      SETTINGS.add(
-          CommonKindSettings.ENABLED,
-          "Chooses whether to replicate the elements of nftables maps.");
   private static final Setting<List<String>> MAPS =
       SETTINGS.add(
           Setting.list("maps"),
@@ -96,19 +92,7 @@ public final class NftSection {
               + " those tables.");
 
   static {
-    SETTINGS.add(
-        CommonKindSettings.MAX_ENTRIES,
-        "Sets the maximum number of nftables elements in the cluster. Further elements are not"
-            + " replicated.");
-    SETTINGS.add(
-        CommonKindSettings.STANDBY_SYNC,
-        "Chooses when a follower writes replicated elements to its nftables maps: as they arrive"
-            + " (continuous), or after the member is elected leader (on-promotion).");
-    SETTINGS.add(
-        CommonKindSettings.standbySyncInterval(Kind.NFT),
-        "Sets how long a follower pauses between two batches of replicated records that it writes"
-            + " to its kernel. If this is 1 s or less, ssyncd shortens the pause when many elements"
-            + " are waiting to be written.");
+    CommonKindSettings.endGroup(SETTINGS, Kind.NFT, "nftables", "elements", "nftables maps");
   }
 
   private NftSection() {}
@@ -124,7 +108,7 @@ public final class NftSection {
    */
   public static NftEndpoints read(KindSettings nft) {
     List<String> globs = MAPS.read(nft);
-    if (globs.isEmpty() && ENABLED.read(nft)) {
+    if (globs.isEmpty() && CommonKindSettings.ENABLED.read(nft)) {
       MAPS.reject(nft, "is missing: " + NO_MAPS);
     }
     globs.forEach(glob -> validateName(nft, MAPS.key(), glob, "a map"));

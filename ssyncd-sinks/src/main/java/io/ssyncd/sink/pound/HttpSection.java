@@ -1,5 +1,6 @@
 package io.ssyncd.sink.pound;
 
+import static io.ssyncd.source.pound.PoundctlTool.DEFAULT_TIMEOUT;
 import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
@@ -54,10 +55,7 @@ public final class HttpSection {
   private static final Setting<Duration> TIMEOUT =
       SETTINGS.add(
           Setting.duration(
-              "farms.FARM.poundctl.timeout",
-              PoundctlTool.DEFAULT_TIMEOUT,
-              ofMillis(100),
-              ofMinutes(5)),
+              "farms.FARM.poundctl.timeout", DEFAULT_TIMEOUT, ofMillis(100), ofMinutes(5)),
           "Sets the timeout for one run of poundctl.");
 
   static {

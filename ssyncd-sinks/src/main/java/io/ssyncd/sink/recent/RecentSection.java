@@ -6,7 +6,6 @@ import io.ssyncd.source.recent.Conntrack;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
 import io.ssyncd.source.settings.CommonKindSettings;
-import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.Setting;
 import io.ssyncd.source.settings.SettingGroup;
 import java.nio.file.Path;
@@ -22,12 +21,8 @@ import java.util.Optional;
 public final class RecentSection {
   private static final RecentConfig DEFAULTS = RecentConfig.defaults();
 
-  public static final SettingGroup SETTINGS = new SettingGroup("recent", Reload.REPLICATION);
-
-  static {
-    SETTINGS.add(
-        CommonKindSettings.ENABLED, "Chooses whether to replicate the kernel's xt_recent tables.");
-  }
+  public static final SettingGroup SETTINGS =
+      CommonKindSettings.startGroup(Kind.RECENT, "the kernel's xt_recent tables");
 
   private static final Setting<Path> PROC_DIR =
       SETTINGS.add(
@@ -80,19 +75,7 @@ public final class RecentSection {
               + " time.");
 
   static {
-    SETTINGS.add(
-        CommonKindSettings.MAX_ENTRIES,
-        "Sets the maximum number of xt_recent entries in the cluster. Further entries are not"
-            + " replicated.");
-    SETTINGS.add(
-        CommonKindSettings.STANDBY_SYNC,
-        "Chooses when a follower writes replicated entries to its xt_recent tables: as they arrive"
-            + " (continuous), or after the member is elected leader (on-promotion).");
-    SETTINGS.add(
-        CommonKindSettings.standbySyncInterval(Kind.RECENT),
-        "Sets how long a follower pauses between two batches of replicated records that it writes"
-            + " to its kernel. If this is 1 s or less, ssyncd shortens the pause when many entries"
-            + " are waiting to be written.");
+    CommonKindSettings.endGroup(SETTINGS, Kind.RECENT, "xt_recent", "entries", "xt_recent tables");
   }
 
   private RecentSection() {}

@@ -6,10 +6,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * The settings that the daemon reads on behalf of the record kinds, including plug-ins. Each
- * built-in kind adds them to its group, with a description in its own terms.
- */
+/** The settings that the daemon reads on behalf of the record kinds, including plug-ins. */
 public final class CommonKindSettings {
   private static final int MAX_RECORDS_LIMIT = 50_000_000;
 
@@ -23,6 +20,37 @@ public final class CommonKindSettings {
       standbySync("farms.FARM.materialise").optional().withDefaultText("from http.materialise");
 
   private CommonKindSettings() {}
+
+  /** Returns a group that starts with {@link #ENABLED}. The subject names what is replicated. */
+  public static SettingGroup startGroup(Kind kind, String subject) {
+    SettingGroup group = new SettingGroup(kind.word(), Reload.REPLICATION);
+    group.add(ENABLED, "Chooses whether to replicate " + subject + ".");
+    return group;
+  }
+
+  /** Adds the other common settings. The strings are nouns for their descriptions. */
+  public static void endGroup(
+      SettingGroup group, Kind kind, String store, String records, String target) {
+    group.add(
+        MAX_ENTRIES,
+        "Sets the maximum number of %s %s in the cluster. Further %s are not replicated."
+            .formatted(store, records, records));
+    group.add(
+        STANDBY_SYNC,
+        "Chooses when a follower writes replicated %s to its %s:".formatted(records, target)
+            + " as they arrive (continuous), or after the member is elected leader"
+            + " (on-promotion).");
+    String pause =
+        kind.isWrittenOnCommit()
+            ? "%s that it writes to its %s.".formatted(records, target)
+                + " With 0, the follower writes each entry as soon as it is committed."
+            : ("replicated records that it writes to its kernel. If this is 1 s or less, ssyncd"
+                    + " shortens the pause when many %s are waiting to be written.")
+                .formatted(records);
+    group.add(
+        standbySyncInterval(kind),
+        "Sets how long a follower pauses between two batches of " + pause);
+  }
 
   public static Setting<Duration> standbySyncInterval(Kind kind) {
     return Setting.duration(

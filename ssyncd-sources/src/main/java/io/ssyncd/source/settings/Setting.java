@@ -51,34 +51,31 @@ public record Setting<T>(
   }
 
   public static Setting<String> text(String name, String fallback) {
-    return of(name, "text", fallback, (section, key) -> section.string(key, fallback));
+    return of(name, "text", fallback, (in, key) -> in.string(key, fallback));
   }
 
   public static Setting<Path> path(String name, String fallback) {
-    return of(name, "path", fallback, (section, key) -> section.path(key, fallback));
+    return of(name, "path", fallback, (in, key) -> in.path(key, fallback));
   }
 
   public static Setting<Boolean> bool(String name, boolean fallback) {
-    return of(name, "true or false", "" + fallback, (section, key) -> section.bool(key, fallback));
+    return of(name, "true or false", "" + fallback, (in, key) -> in.bool(key, fallback));
   }
 
   public static Setting<Integer> integer(String name, int fallback, int min, int max) {
     String type = "number, " + min + " to " + max;
-    return of(
-        name, type, "" + fallback, (section, key) -> section.integer(key, fallback, min, max));
+    return of(name, type, "" + fallback, (in, key) -> in.integer(key, fallback, min, max));
   }
 
   public static Setting<Duration> duration(
       String name, Duration fallback, Duration min, Duration max) {
     String type = "duration, " + format(min) + " to " + format(max);
-    return of(
-        name, type, format(fallback), (section, key) -> section.duration(key, fallback, min, max));
+    return of(name, type, format(fallback), (in, key) -> in.duration(key, fallback, min, max));
   }
 
   public static Setting<List<String>> list(String name, String... fallback) {
     List<String> items = List.of(fallback);
-    return of(
-        name, "list", String.join(", ", items), (section, key) -> section.strings(key, items));
+    return of(name, "list", String.join(", ", items), (in, key) -> in.strings(key, items));
   }
 
   /** Accepts the name of any constant of the default's enum, ignoring case. */
@@ -89,7 +86,7 @@ public record Setting<T>(
         name,
         "one of " + String.join(", ", words).toLowerCase(Locale.ROOT),
         fallback.name().toLowerCase(Locale.ROOT),
-        (section, key) -> section.word(key, fallback, type));
+        (in, key) -> in.word(key, fallback, type));
   }
 
   /** Accepts exactly the given words, which may contain hyphens. */
@@ -125,11 +122,8 @@ public record Setting<T>(
 
   /** Makes a missing key empty. The former default then only replaces an invalid value. */
   public Setting<Optional<T>> optional() {
-    return of(
-        name,
-        type,
-        "",
-        (section, key) -> section.has(key) ? Optional.of(read(section, key)) : Optional.empty());
+    return withDefaultText("")
+        .withParser((in, key) -> in.has(key) ? Optional.of(read(in, key)) : Optional.empty());
   }
 
   /** Returns the last component of the name. */

@@ -25,8 +25,12 @@ public final class SettingGroup {
   }
 
   /**
-   * @param section the section's path below {@code ssyncd}; empty for the top-level keys
+   * Creates a group whose settings need a restart by default. An empty section is the top level.
    */
+  public SettingGroup(String section) {
+    this(section, Reload.NONE);
+  }
+
   public SettingGroup(String section, Reload defaultReload) {
     this.prefix = section.isEmpty() ? "" : section + ".";
     this.defaultReload = defaultReload;
