@@ -35,7 +35,7 @@ public final class SimulatedRuntime implements MemberRuntime {
   /**
    * A thread wakes after a random delay up to this limit, so seeds differ in the order of tasks.
    */
-  private static final int MAX_WAKE_UP_NANOS = 200_000;
+  static final int MAX_WAKE_UP_NANOS = 200_000;
 
   private final Simulator simulator;
   private final String name;

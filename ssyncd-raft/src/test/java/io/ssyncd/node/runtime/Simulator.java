@@ -68,6 +68,10 @@ public final class Simulator implements AutoCloseable {
     return eventCount;
   }
 
+  long nanosUntilNextEvent() {
+    return events.isEmpty() ? FOREVER : events.element().dueNanos - nanos;
+  }
+
   /** Creates a process whose monotonic clock has a random origin. */
   public SimulatedRuntime newProcess(String name) {
     return new SimulatedRuntime(this, name);
