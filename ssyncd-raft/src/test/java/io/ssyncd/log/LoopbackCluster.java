@@ -1,5 +1,6 @@
 package io.ssyncd.log;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -60,9 +61,14 @@ public final class LoopbackCluster implements AutoCloseable {
         Durability.OS);
   }
 
-  /** Creates an unstarted log for the named member. */
+  /** Creates an unstarted log for the named member, on real threads. */
   public LoopbackLog log(String name) {
-    return new LoopbackLog(this, name);
+    return log(MemberRuntime.system(), name);
+  }
+
+  /** Creates an unstarted log for the named member, on the threads of the given runtime. */
+  public LoopbackLog log(MemberRuntime runtime, String name) {
+    return new LoopbackLog(runtime, this, name);
   }
 
   // ---- Fault injection and inspection for tests ----

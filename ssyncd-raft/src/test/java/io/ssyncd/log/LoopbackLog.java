@@ -1,13 +1,12 @@
 package io.ssyncd.log;
 
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -20,8 +19,8 @@ public final class LoopbackLog implements ReplicatedLog {
   private volatile boolean electedAfterTimeout;
   private final LoopbackCluster cluster;
   private final String name;
-  private final ExecutorService applier;
-  private final ExecutorService announcer;
+  private final NodeLoop applier;
+  private final NodeLoop announcer;
   private final TreeMap<Long, CompletableFuture<Committed>> awaited = new TreeMap<>();
   private @Nullable StateMachine machine;
   private @Nullable LogListener listener;
@@ -41,20 +40,11 @@ public final class LoopbackLog implements ReplicatedLog {
   private boolean hasSeenLeaderChange;
   private volatile Comparator<LogMember> successorOrder = Comparator.comparing(LogMember::name);
 
-  LoopbackLog(LoopbackCluster cluster, String name) {
+  LoopbackLog(MemberRuntime runtime, LoopbackCluster cluster, String name) {
     this.cluster = cluster;
     this.name = name;
-    this.applier = newDaemonExecutor("loopback-apply-" + name);
-    this.announcer = newDaemonExecutor("loopback-events-" + name);
-  }
-
-  private static ExecutorService newDaemonExecutor(String name) {
-    return Executors.newSingleThreadExecutor(
-        task -> {
-          Thread made = new Thread(task, name);
-          made.setDaemon(true);
-          return made;
-        });
+    this.applier = runtime.newLoop("loopback-apply-" + name);
+    this.announcer = runtime.newLoop("loopback-events-" + name);
   }
 
   String name() {
@@ -82,8 +72,7 @@ public final class LoopbackLog implements ReplicatedLog {
     role = next;
     leader = newLeader;
     term = newTerm;
-    run(
-        announcer,
+    announcer.execute(
         () -> {
           if (roleChanged) {
             listener.roleChanged(next, newTerm);
@@ -95,7 +84,7 @@ public final class LoopbackLog implements ReplicatedLog {
   /** Simulates a fatal log error: makes this member inactive and notifies the listener. */
   public void halt(String reason) {
     role = Role.INACTIVE;
-    run(announcer, () -> listener.halted(reason));
+    announcer.execute(() -> listener.halted(reason));
   }
 
   @Override
@@ -118,8 +107,7 @@ public final class LoopbackLog implements ReplicatedLog {
   }
 
   void deliver(long upTo) {
-    run(
-        applier,
+    applier.execute(
         () -> {
           while (applied < upTo && !stopped) {
             long index = applied + 1;
@@ -134,16 +122,6 @@ public final class LoopbackLog implements ReplicatedLog {
             }
           }
         });
-  }
-
-  private void run(ExecutorService on, Runnable task) {
-    try {
-      on.execute(task);
-    } catch (RejectedExecutionException e) {
-      if (!stopped) {
-        throw e;
-      }
-    }
   }
 
   @Override
@@ -164,7 +142,7 @@ public final class LoopbackLog implements ReplicatedLog {
     CompletableFuture<Long> done = new CompletableFuture<>();
     long index = cluster.size();
     deliver(index);
-    run(applier, () -> done.complete(index));
+    applier.execute(() -> done.complete(index));
     return done;
   }
 
@@ -288,7 +266,7 @@ public final class LoopbackLog implements ReplicatedLog {
   void stop() {
     stopped = true;
     role = Role.INACTIVE;
-    applier.shutdown();
-    announcer.shutdown();
+    applier.close();
+    announcer.close();
   }
 }

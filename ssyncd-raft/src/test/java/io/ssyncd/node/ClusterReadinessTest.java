@@ -18,7 +18,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -178,7 +178,7 @@ class ClusterReadinessTest {
   @Test
   void handoverWaitsUntilStandbyPoundHasCaughtUp() throws Exception {
     start();
-    CountDownLatch stalled = new CountDownLatch(1);
+    CompletableFuture<Void> stalled = new CompletableFuture<>();
     cluster.farmEndpoint("b").gate = stalled;
     addSessions();
 
@@ -190,7 +190,7 @@ class ClusterReadinessTest {
         .isGreaterThan(Readiness.MAX_DELAY);
     assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.WAIT);
 
-    stalled.countDown();
+    stalled.complete(null);
     awaitHealthy();
     assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
   }
@@ -227,7 +227,7 @@ class ClusterReadinessTest {
     cluster.farmEndpoint("b").readiness = NO_RULES;
     awaitReadinessOnAllMembers("b", FARM, NO_RULES::equals);
 
-    cluster.farmEndpoint("a").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("a").gate = new CompletableFuture<>();
     cluster.farmEndpoint("a").restart();
 
     cluster.awaitState("c", NodeState.INGESTING);
@@ -354,8 +354,8 @@ class ClusterReadinessTest {
   void memberCountsAsReadyIfItsPluginDoesNotReportReadiness() throws Exception {
     start();
     cluster.farmEndpoint("b").readiness = null;
-    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
-    cluster.farmEndpoint("c").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = new CompletableFuture<>();
+    cluster.farmEndpoint("c").gate = new CompletableFuture<>();
     addSessions();
 
     awaitReadinessOnAllMembers("c", FARM, reported -> reported.backlog() >= LARGE_SESSION_COUNT);

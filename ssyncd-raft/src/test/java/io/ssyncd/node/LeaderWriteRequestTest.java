@@ -8,7 +8,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -40,12 +40,12 @@ class LeaderWriteRequestTest {
   }
 
   private void reloadDuringWrite(Runnable startWrite) {
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     haproxy.gate = gate;
     startWrite.run();
     await().atMost(AWAIT_TIMEOUT).until(() -> haproxy.writing.get() == 1);
     haproxy.reload();
-    gate.countDown();
+    gate.complete(null);
   }
 
   @Test

@@ -13,7 +13,7 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.base.DataDirectory;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -65,7 +65,7 @@ class NodeCloseTest {
 
   @Test
   void closingNodeInterruptsSessionRestore() throws Exception {
-    cluster.hosts.get("a").prepare(F1).gate = new CountDownLatch(1);
+    cluster.hosts.get("a").prepare(F1).gate = new CompletableFuture<>();
     cluster.startAll();
     cluster.log.elect("a");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("write") == 1);
@@ -118,7 +118,7 @@ class NodeCloseTest {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
-    CountDownLatch slow = new CountDownLatch(1);
+    CompletableFuture<Void> slow = new CompletableFuture<>();
     pound.closeGate = slow;
     cluster.node("a").execute(new Entry.Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
     await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("closing") == 1);
@@ -126,7 +126,7 @@ class NodeCloseTest {
     Thread closing = new Thread(node::close);
     closing.start();
     await().during(java.time.Duration.ofMillis(300)).atMost(AWAIT_TIMEOUT).until(closing::isAlive);
-    slow.countDown();
+    slow.complete(null);
     closing.join(AWAIT_TIMEOUT.toMillis());
     assertThat(closing.isAlive()).isFalse();
     assertThat(pound.events).endsWith("close");

@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -212,7 +211,7 @@ class NodeOperatorCommandsTest {
   @Test
   void manualRestoreStopsOnLeadershipLossAndReportsRecordsWritten() throws Exception {
     startLeaderWithTwoSessions();
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.farmEndpoint("a").midWriteGate = gate;
     cluster.farmEndpoint("a").localRecords.clear();
     CompletableFuture<WriteReport> written =
@@ -221,7 +220,7 @@ class NodeOperatorCommandsTest {
 
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
-    gate.countDown();
+    gate.complete(null);
 
     WriteReport report = written.get(20, TimeUnit.SECONDS);
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
@@ -236,14 +235,14 @@ class NodeOperatorCommandsTest {
   @Test
   void promotionWaitsForManualRestoreToFinish() throws Exception {
     startLeaderWithTwoSessions();
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.farmEndpoint("b").gate = gate;
     CompletableFuture<WriteReport> first =
         cluster.node("b").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, false));
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("write") == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.WRITING);
-    gate.countDown();
+    gate.complete(null);
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(first.get().result()).isEqualTo(Result.OK);
     assertThat(cluster.farmEndpoint("b").events)

@@ -11,7 +11,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -98,7 +98,7 @@ class PromotionSinksTest extends PromotionFixture {
   void leaderRestoresXtRecentEvenIfWriteToPoundHangs() throws Exception {
     cluster.feeds = List.of(F1, F2, Feed.RECENT);
     cluster.deadline = Duration.ofMillis(300);
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.hosts.get("a").prepare(F1).gate = gate;
     cluster.startAll();
     cluster.log.elect("a");
@@ -107,7 +107,7 @@ class PromotionSinksTest extends PromotionFixture {
         .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.endpoint("a", Feed.RECENT).count("wrote") == 1);
     assertThat(cluster.farmEndpoint("a").count("wrote")).isZero();
-    gate.countDown();
+    gate.complete(null);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(1);
   }
@@ -116,7 +116,7 @@ class PromotionSinksTest extends PromotionFixture {
   void newLeaderRestoresRecordKindsInConfiguredOrder() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT, Kind.HTTP);
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.hosts.get("a").prepare(Feed.RECENT).gate = gate;
     cluster.startAll();
     cluster.log.elect("a");
@@ -124,7 +124,7 @@ class PromotionSinksTest extends PromotionFixture {
         .atMost(AWAIT_TIMEOUT)
         .until(() -> cluster.endpoint("a", Feed.RECENT).count("write") == 1);
     assertThat(cluster.farmEndpoint("a").events).isEmpty();
-    gate.countDown();
+    gate.complete(null);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "wrote", "start");
   }

@@ -9,13 +9,14 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.lifecycle.NodeEventDispatcher;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -126,7 +127,7 @@ class PromotionTest extends PromotionFixture {
   @Test
   void deposedLeaderAbortsRestoringSessionsToPound() throws Exception {
     startWithSessionsOnLeaderA(10);
-    cluster.farmEndpoint("b").midWriteGate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").midWriteGate = new CompletableFuture<>();
     cluster.log.elect("b");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
     cluster.electAndAwaitIngest("c");
@@ -140,14 +141,14 @@ class PromotionTest extends PromotionFixture {
   @Test
   void isolatedLeaderStopsRestoringSessionsUntilQuorumReturns() throws Exception {
     startWithSessionsOnLeaderA(10);
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.farmEndpoint("b").midWriteGate = gate;
     cluster.log.elect("b");
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
     cluster.log.isolate("b");
     Duration lease = cluster.config("b").log().electionTimeout();
     await().pollDelay(lease.multipliedBy(2)).until(() -> true);
-    gate.countDown();
+    gate.complete(null);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("fenced") == 1);
     assertThat(cluster.farmEndpoint("b").localRecords).hasSize(5);
     cluster.log.heal("b");
@@ -294,12 +295,12 @@ class PromotionTest extends PromotionFixture {
       int before = (int) pound.count("start");
       // Block the write, so that all ten Pound restarts are reported before the first write
       // completes.
-      CountDownLatch gate = new CountDownLatch(1);
+      CompletableFuture<Void> gate = new CompletableFuture<>();
       pound.gate = gate;
       for (int j = 0; j < 10; j++) {
         pound.restart();
       }
-      gate.countDown();
+      gate.complete(null);
       await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("start") > before);
     }
     assertThat(pound.count("write")).isEqualTo(6);
@@ -311,7 +312,7 @@ class PromotionTest extends PromotionFixture {
     for (String name : List.of("a", "b", "c")) {
       cluster.log.crash(name);
       cluster.stop(name);
-      cluster.hosts.put(name, new ScriptedEndpoint.Host());
+      cluster.hosts.put(name, new ScriptedEndpoint.Host(MemberRuntime.system()));
     }
     cluster.startAll();
     cluster.electAndAwaitIngest("c");

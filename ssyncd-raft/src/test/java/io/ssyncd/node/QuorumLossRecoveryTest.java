@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -270,7 +270,7 @@ class QuorumLossRecoveryTest {
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.feeds = List.of(F1, F2);
     startLeaderWithSessions();
-    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = new CompletableFuture<>();
 
     cluster.log.isolate("b");
 

@@ -23,7 +23,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
@@ -236,12 +235,12 @@ class RecordMergeTest {
   @Test
   void clusterIsNotReadyWhileLeaderMergesForwardedSessions() throws Exception {
     startLedByA();
-    CountDownLatch stalled = new CountDownLatch(1);
+    CompletableFuture<Void> stalled = new CompletableFuture<>();
     cluster.farmEndpoint("a").gate = stalled;
     cluster.farmEndpoint("b").putRecord(session("k", 1_000));
     until(() -> isMerging("c"));
 
-    stalled.countDown();
+    stalled.complete(null);
     until(() -> !isMerging("c"));
     assertThat(cluster.farmEndpoint("a").localRecords).hasSize(1);
   }
@@ -295,7 +294,7 @@ class RecordMergeTest {
   void leaderReplicatesNewSessionsWhileRefillingRestartedPound() throws Exception {
     startLedByA();
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
-    pound.gate = new CountDownLatch(1);
+    pound.gate = new CompletableFuture<>();
     pound.restart();
     until(() -> pound.writing.get() == 1 && pound.standby != null);
 
@@ -323,7 +322,7 @@ class RecordMergeTest {
     HttpSession forwarded = session("old-key", 5);
     HttpSession moved = session("new-key", 5);
     pound.replicatedKeys.put(forwarded.key(), moved.key());
-    CountDownLatch stalled = new CountDownLatch(1);
+    CompletableFuture<Void> stalled = new CompletableFuture<>();
     pound.gate = stalled;
     cluster.farmEndpoint("b").putRecord(first);
     until(() -> pound.writing.get() == 1);
@@ -333,7 +332,7 @@ class RecordMergeTest {
     pound.intake.offer(new Mutation.Put(moved));
     pound.intake.offer(new Mutation.Delete(forwarded.key()));
     until(() -> replicatedSession("a", "old-key") == null);
-    stalled.countDown();
+    stalled.complete(null);
 
     until(
         () -> pound.orders.stream().filter(WriteOrder::allowsConcurrentClientTraffic).count() == 2);

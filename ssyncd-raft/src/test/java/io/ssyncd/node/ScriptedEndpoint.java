@@ -1,5 +1,6 @@
 package io.ssyncd.node;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -24,7 +25,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
@@ -37,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  * can inject failures and delays.
  */
 public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionSink {
+  private final MemberRuntime runtime;
   final Feed feed;
   public final Map<SessionKey, SessionRecord> localRecords = new ConcurrentHashMap<>();
 
@@ -64,9 +66,9 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   volatile Function<SessionRecord, Optional<SessionRecord>> correction = Optional::of;
 
   volatile @Nullable StandbyIntake standby;
-  public volatile @Nullable CountDownLatch gate;
-  public volatile @Nullable CountDownLatch midWriteGate;
-  volatile @Nullable CountDownLatch closeGate;
+  public volatile @Nullable CompletableFuture<Void> gate;
+  public volatile @Nullable CompletableFuture<Void> midWriteGate;
+  volatile @Nullable CompletableFuture<Void> closeGate;
   public volatile Duration cpuTimeOfNextWrite = Duration.ZERO;
   volatile int refusals;
   volatile Reason refusal = Reason.UNKNOWN_SERVICE;
@@ -95,7 +97,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
 
   volatile Predicate<Scope> elsewhere = scope -> false;
 
-  /** Whether a write that is blocked on a latch keeps waiting when its thread is interrupted. */
+  /** Whether a write that is blocked at a gate keeps waiting when its thread is interrupted. */
   volatile boolean ignoresInterrupts;
 
   /** The scopes that another program has emptied and that the sink has not yet reported. */
@@ -107,6 +109,12 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   public volatile Optional<String> digest = Optional.empty();
 
   public ScriptedEndpoint(Feed feed) {
+    this(MemberRuntime.system(), feed);
+  }
+
+  /** Creates an endpoint that waits at its gates through the given runtime. */
+  public ScriptedEndpoint(MemberRuntime runtime, Feed feed) {
+    this.runtime = runtime;
     this.feed = feed;
   }
 
@@ -206,7 +214,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   public Optional<Readiness> readiness(TableView table) {
     CompletableFuture<Void> stall = nodeThreadGate;
     if (stall != null) {
-      stall.join();
+      runtime.join(stall);
     }
     return Optional.ofNullable(readiness);
   }
@@ -240,11 +248,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   @Override
   public void close() {
     stop();
-    CountDownLatch slow = closeGate;
+    CompletableFuture<Void> slow = closeGate;
     if (slow != null) {
       events.add("closing");
       try {
-        slow.await();
+        awaitGate(slow);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       }
@@ -415,12 +423,14 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     }
   }
 
-  private void awaitGate(@Nullable CountDownLatch gate) throws InterruptedException {
+  private void awaitGate(@Nullable CompletableFuture<Void> gate) throws InterruptedException {
     boolean passed = gate == null;
     while (!passed) {
       try {
-        gate.await();
+        runtime.await(gate);
         passed = true;
+      } catch (ExecutionException e) {
+        throw new IllegalStateException("A gate must complete normally.", e);
       } catch (InterruptedException e) {
         if (!ignoresInterrupts) {
           throw e;
@@ -461,6 +471,11 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
     final Map<Feed, ScriptedEndpoint> prepared = new HashMap<>();
     volatile @Nullable Feed refused;
     volatile boolean proxyRuns;
+    private final MemberRuntime runtime;
+
+    public Host(MemberRuntime runtime) {
+      this.runtime = runtime;
+    }
 
     public EndpointFactory factory(io.ssyncd.session.Kind kind) {
       return new EndpointFactory() {
@@ -486,7 +501,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
      * configure the endpoint first.
      */
     public synchronized ScriptedEndpoint prepare(Feed feed) {
-      return prepared.computeIfAbsent(feed, ScriptedEndpoint::new);
+      return prepared.computeIfAbsent(feed, unused -> new ScriptedEndpoint(runtime, feed));
     }
 
     private synchronized Endpoint open(Feed feed) {
@@ -494,7 +509,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
         throw new IllegalArgumentException("no " + feed + " can be here");
       }
       ScriptedEndpoint made = prepared.remove(feed);
-      made = made == null ? new ScriptedEndpoint(feed) : made;
+      made = made == null ? new ScriptedEndpoint(runtime, feed) : made;
       opened.computeIfAbsent(feed, unused -> new ArrayList<>()).add(made);
       return made;
     }

@@ -19,7 +19,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -242,7 +242,7 @@ class StandbySyncTest {
   @Test
   void abortsStandbySyncWhenStandbyPoundReceivesTraffic() throws Exception {
     cluster.startAll();
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.farmEndpoint("b").midWriteGate = gate;
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
@@ -250,7 +250,7 @@ class StandbySyncTest {
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
     cluster.farmEndpoint("b").putRecord(session("astray", 2));
     cluster.farmEndpoint("b").midWriteGate = null;
-    gate.countDown();
+    gate.complete(null);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("fenced") == 1);
     WriteOrder order = cluster.farmEndpoint("b").orders.get(0);
     assertThat(order.fence().why()).as("the reason").contains("traffic").doesNotContain("leader");
@@ -294,8 +294,8 @@ class StandbySyncTest {
   @Test
   void promotionInterruptsHangingStandbySync() throws Exception {
     cluster.startAll();
-    // The latch above blocks b's write, like a Pound that never returns its session dump.
-    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    // The gate blocks b's write, like a Pound that never returns its session dump.
+    cluster.farmEndpoint("b").gate = new CompletableFuture<>();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
@@ -327,7 +327,7 @@ class StandbySyncTest {
   @Test
   void newLeaderAbortsStandbySyncBeforeRestoringSessions() throws Exception {
     cluster.startAll();
-    CountDownLatch gate = new CountDownLatch(1);
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.farmEndpoint("b").midWriteGate = gate;
     cluster.farmEndpoint("b").ignoresInterrupts = true;
     cluster.electAndAwaitIngest("a");
@@ -338,7 +338,7 @@ class StandbySyncTest {
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").status().role().equals("leader"));
     cluster.awaitState("b", NodeState.WRITING);
     cluster.farmEndpoint("b").midWriteGate = null;
-    gate.countDown();
+    gate.complete(null);
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.farmEndpoint("b").events)
         .contains("fenced")
@@ -356,8 +356,8 @@ class StandbySyncTest {
   @Test
   void promotionCompletesEvenIfEarlierStandbyWriteFails() throws Exception {
     cluster.startAll();
-    CountDownLatch first = new CountDownLatch(1);
-    CountDownLatch second = new CountDownLatch(1);
+    CompletableFuture<Void> first = new CompletableFuture<>();
+    CompletableFuture<Void> second = new CompletableFuture<>();
     cluster.farmEndpoint("b").gate = first;
     cluster.farmEndpoint("b").ignoresInterrupts = true;
     cluster.electAndAwaitIngest("a");
@@ -369,12 +369,12 @@ class StandbySyncTest {
     cluster.farmEndpoint("b").failures.set(1);
     cluster.farmEndpoint("b").midWriteGate = second;
     cluster.farmEndpoint("b").gate = null;
-    first.countDown();
+    first.complete(null);
 
     await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus("b", F1).failures() == 1);
     assertThat(sinkStatus("b", F1).state()).isEqualTo("WRITING");
     cluster.farmEndpoint("b").midWriteGate = null;
-    second.countDown();
+    second.complete(null);
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(sinkStatus("b", F1).state()).isEqualTo("VERIFIED");
   }

@@ -86,7 +86,7 @@ public final class TestCluster implements AutoCloseable {
     this.directory = directory;
     this.log = new LoopbackCluster(directory, names);
     for (String name : names) {
-      hosts.put(name, new ScriptedEndpoint.Host());
+      hosts.put(name, new ScriptedEndpoint.Host(MemberRuntime.system()));
       addresses.put(name, ConcurrentHashMap.newKeySet());
     }
   }
@@ -368,13 +368,13 @@ public final class TestCluster implements AutoCloseable {
 
   private static void releaseGates(ScriptedEndpoint endpoint) {
     if (endpoint.gate != null) {
-      endpoint.gate.countDown();
+      endpoint.gate.complete(null);
     }
     if (endpoint.midWriteGate != null) {
-      endpoint.midWriteGate.countDown();
+      endpoint.midWriteGate.complete(null);
     }
     if (endpoint.closeGate != null) {
-      endpoint.closeGate.countDown();
+      endpoint.closeGate.complete(null);
     }
   }
 }

@@ -36,7 +36,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -259,7 +258,7 @@ class VerifiedHandoverTest {
   @Test
   void anInterruptedDrillReturnsAndVisitsNoFurtherStandby() throws Exception {
     start(true, "a", "b", "c");
-    CountDownLatch writes = new CountDownLatch(1);
+    CompletableFuture<Void> writes = new CompletableFuture<>();
     cluster.farmEndpoint("b").gate = writes;
     assertThatThrownBy(
             () ->
@@ -280,7 +279,7 @@ class VerifiedHandoverTest {
           .hasMessageContaining("Another drill");
     }
     assertThat(switchTo("c").outcome()).isEqualTo(Outcome.REFUSED);
-    writes.countDown();
+    writes.complete(null);
     await()
         .atMost(AWAIT_TIMEOUT)
         .ignoreExceptions()
@@ -302,7 +301,7 @@ class VerifiedHandoverTest {
   @Test
   void leadershipReturnsIfTheSuccessorCrashes() throws Exception {
     start(true, "a", "b", "c");
-    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = new CompletableFuture<>();
     FutureTask<HandoverReport> drill = new FutureTask<>(() -> drillFrom("a"));
     new Thread(drill).start();
     cluster.awaitState("b", NodeState.WRITING);
@@ -499,7 +498,7 @@ class VerifiedHandoverTest {
   void anAbortedDrillNeitherUndoesAForcedTransferNorMarksAMember() throws Exception {
     start(true, "a", "b", "c");
     assertThat(cluster.node("c").verifiedHandovers().abort()).isFalse();
-    cluster.farmEndpoint("b").gate = new CountDownLatch(1);
+    cluster.farmEndpoint("b").gate = new CompletableFuture<>();
     FutureTask<HandoverReport> drill = new FutureTask<>(() -> drillFrom("a"));
     new Thread(drill).start();
     cluster.awaitState("b", NodeState.WRITING);

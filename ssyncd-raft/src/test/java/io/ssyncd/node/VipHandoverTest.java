@@ -11,7 +11,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -72,7 +71,7 @@ class VipHandoverTest {
 
   @Test
   void aStoppingLeaderKeepsTheVipUntilItsSuccessorHasIt() throws Exception {
-    CountDownLatch writes = new CountDownLatch(1);
+    CompletableFuture<Void> writes = new CompletableFuture<>();
     cluster.farmEndpoint("b").gate = writes;
     cluster.farmEndpoint("c").gate = writes;
     CompletableFuture<Void> stopped = CompletableFuture.runAsync(cluster.node("a")::close);
@@ -88,7 +87,7 @@ class VipHandoverTest {
     await().during(Duration.ofMillis(300)).until(() -> !stopped.isDone());
     cluster.log.elect(successor);
 
-    writes.countDown();
+    writes.complete(null);
     awaitTrack(successor, "100");
     moveVip("a", successor);
     stopped.get();

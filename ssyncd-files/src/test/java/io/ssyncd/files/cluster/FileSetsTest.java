@@ -26,7 +26,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -550,7 +549,7 @@ class FileSetsTest {
 
   @Test
   void canPublishFilesWhileNewLeaderRestoresSessions() throws Exception {
-    CountDownLatch taken = new CountDownLatch(1);
+    CompletableFuture<Void> taken = new CompletableFuture<>();
     cluster = new FilesCluster(directory, false, "a", "b", "c");
     cluster.nodes.hosts.get("a").prepare(TestCluster.F1).gate = taken;
     cluster.nodes.startAll();
@@ -560,7 +559,7 @@ class FileSetsTest {
     assertThat(cluster.editAndPublish("c", "pound.cfg", "mended").state())
         .isEqualTo(RolloutState.PROVEN);
     cluster.awaitConvergence(List.of("a", "b", "c"));
-    taken.countDown();
+    taken.complete(null);
   }
 
   @Test

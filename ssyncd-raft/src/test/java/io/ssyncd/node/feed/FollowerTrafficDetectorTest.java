@@ -13,7 +13,7 @@ import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 
 class FollowerTrafficDetectorTest {
@@ -61,7 +61,7 @@ class FollowerTrafficDetectorTest {
   /** Regression test: a long write requested by an operator was mistaken for client traffic. */
   @Test
   void daemonsOwnWritesToPoundDoNotCountAsClientTraffic() {
-    pound.gate = new CountDownLatch(1);
+    pound.gate = new CompletableFuture<>();
     WriteOrder order =
         WriteOrder.ofOperatorRequest(new SessionTable(), Set.of(), WriteOrder.Fence.NONE);
     CancellableTask<?> write =

@@ -33,7 +33,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
-import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -153,18 +153,18 @@ class LocalFeedTest {
 
   @Test
   void overlappingOperatorAndPromotionWritesBothSucceed() throws Exception {
-    CountDownLatch first = new CountDownLatch(1);
-    CountDownLatch second = new CountDownLatch(1);
+    CompletableFuture<Void> first = new CompletableFuture<>();
+    CompletableFuture<Void> second = new CompletableFuture<>();
     pound.gate = first;
     CancellableTask<?> operators = write(FeedWriter.WriteTrigger.OPERATOR);
     CancellableTask<?> promotions = write(FeedWriter.WriteTrigger.PROMOTION);
     assertThat(state()).isEqualTo("WRITING");
     pound.midWriteGate = second;
     pound.gate = null;
-    first.countDown();
+    first.complete(null);
     await().atMost(AWAIT_TIMEOUT).until(() -> pound.writing.get() == 1);
     pound.midWriteGate = null;
-    second.countDown();
+    second.complete(null);
     assertThat(operators.result()).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(promotions.result()).succeedsWithin(AWAIT_TIMEOUT);
     assertThat(state()).isEqualTo("VERIFIED");
@@ -184,7 +184,7 @@ class LocalFeedTest {
             MemberRuntime.system().newLoop("timer"),
             Duration.ofMillis(20),
             new IngestQueueCounters(MemberRuntime.system()));
-    pound.gate = new CountDownLatch(1);
+    pound.gate = new CompletableFuture<>();
     assertThat(write(shortTimeoutFeed, WriteOrder.Fence.NONE, purpose).result())
         .failsWithin(AWAIT_TIMEOUT)
         .withThrowableOfType(ExecutionException.class)

@@ -31,7 +31,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -50,7 +49,7 @@ class StandbySyncSchedulerTest {
 
   private final NodeLoop loop = MemberRuntime.system().newLoop("node");
   private final SessionTable table = new SessionTable();
-  private final ScriptedEndpoint.Host host = new ScriptedEndpoint.Host();
+  private final ScriptedEndpoint.Host host = new ScriptedEndpoint.Host(MemberRuntime.system());
   private final ScriptedEndpoint haproxy = host.prepare(HAPROXY);
   private final ScriptedEndpoint custom = host.prepare(CUSTOM);
   private final LocalFeedRegistry feeds =
@@ -134,8 +133,8 @@ class StandbySyncSchedulerTest {
     return before == haproxy.count("write") + custom.count("write");
   }
 
-  private CountDownLatch startBlockedWrite() {
-    CountDownLatch gate = new CountDownLatch(1);
+  private CompletableFuture<Void> startBlockedWrite() {
+    CompletableFuture<Void> gate = new CompletableFuture<>();
     haproxy.gate = gate;
     commit(Kind.HAPROXY);
     await().atMost(AWAIT_TIMEOUT).until(() -> haproxy.writing.get() == 1);
@@ -173,10 +172,10 @@ class StandbySyncSchedulerTest {
   @Test
   void commitsDuringWriteFormOneFurtherWrite() {
     start(DEFAULTS);
-    CountDownLatch gate = startBlockedWrite();
+    CompletableFuture<Void> gate = startBlockedWrite();
     commit(Kind.HAPROXY);
     commit(Kind.HAPROXY);
-    gate.countDown();
+    gate.complete(null);
     assertWriteCounts(3, 1);
   }
 
@@ -249,10 +248,10 @@ class StandbySyncSchedulerTest {
   void requestDuringFailingWriteIsServedWhenThatWriteEnds() {
     start(DEFAULTS);
     haproxy.failures.set(1);
-    CountDownLatch gate = startBlockedWrite();
+    CompletableFuture<Void> gate = startBlockedWrite();
     haproxy.reload();
     runOnLoop(() -> {});
-    gate.countDown();
+    gate.complete(null);
     assertWriteCounts(3, 1);
     assertThat(haproxy.isUnwritten()).isFalse();
   }

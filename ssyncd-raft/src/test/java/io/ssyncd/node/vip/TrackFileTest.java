@@ -14,8 +14,8 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
@@ -42,7 +42,7 @@ class TrackFileTest {
   @Test
   void newLeaderRaisesVrrpPriorityAfterRestoringSessions() throws Exception {
     try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
-      CountDownLatch gate = new CountDownLatch(1);
+      CompletableFuture<Void> gate = new CompletableFuture<>();
       cluster.hosts.get("a").prepare(TestCluster.F1).gate = gate;
       cluster.startAll();
       await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
@@ -51,7 +51,7 @@ class TrackFileTest {
       await()
           .during(java.time.Duration.ofMillis(150))
           .until(() -> cluster.readTrackValue("a").equals("0"));
-      gate.countDown();
+      gate.complete(null);
       await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
       cluster.electAndAwaitIngest("b");
       await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
