@@ -1,6 +1,7 @@
 package io.ssyncd.node;
 
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -11,8 +12,6 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
-import java.lang.management.ThreadMXBean;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -69,7 +68,10 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   public volatile @Nullable CompletableFuture<Void> gate;
   public volatile @Nullable CompletableFuture<Void> midWriteGate;
   volatile @Nullable CompletableFuture<Void> closeGate;
+
+  /** Requires a simulated runtime. */
   public volatile Duration cpuTimeOfNextWrite = Duration.ZERO;
+
   volatile int refusals;
   volatile Reason refusal = Reason.UNKNOWN_SERVICE;
   volatile boolean unreachable;
@@ -415,11 +417,9 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   }
 
   private void useCpuTime() {
-    ThreadMXBean threads = ManagementFactory.getThreadMXBean();
-    long end = threads.getCurrentThreadCpuTime() + cpuTimeOfNextWrite.toNanos();
-    cpuTimeOfNextWrite = Duration.ZERO;
-    while (threads.getCurrentThreadCpuTime() < end) {
-      Thread.onSpinWait();
+    if (!cpuTimeOfNextWrite.isZero()) {
+      ((SimulatedRuntime) runtime).useCpuTime(cpuTimeOfNextWrite);
+      cpuTimeOfNextWrite = Duration.ZERO;
     }
   }
 

@@ -200,11 +200,11 @@ public final class TestCluster implements AutoCloseable {
   }
 
   /** Returns an upgrade gate that admits the entry formats that all releases can read. */
-  public static RollingUpgradeGate gate(ReplicatedLog log, SessionTable table) {
+  public static RollingUpgradeGate gate(
+      MemberRuntime runtime, ReplicatedLog log, SessionTable table) {
     ClusterMemberView members =
-        new ClusterMemberView(
-            MemberRuntime.system(), log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
-    return new RollingUpgradeGate(MemberRuntime.system(), members, table, List.of());
+        new ClusterMemberView(runtime, log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
+    return new RollingUpgradeGate(runtime, members, table, List.of());
   }
 
   public NodeConfig config(String name) {

@@ -7,22 +7,25 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.Entry.Operation.StartFeed;
 import io.ssyncd.log.Entry.Operation.StopFeed;
 import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.LoopbackCluster;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.SessionTable;
 import java.nio.file.Path;
 import java.util.UUID;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class OperatorCommandExecutorTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private final SessionTable table = new SessionTable();
   private long index;
@@ -32,22 +35,21 @@ class OperatorCommandExecutorTest {
   }
 
   private void assertRejected(Entry.Operation operation, String why) {
-    try (TestCluster cluster = new TestCluster(directory, "a");
-        NodeLoop loop = MemberRuntime.system().newLoop("ssyncd-test")) {
-      ReplicatedLog log = cluster.log.log("a");
+    try (LoopbackCluster cluster = new LoopbackCluster(directory, "a");
+        NodeLoop loop = time.runtime().newLoop("ssyncd-test")) {
+      ReplicatedLog log = cluster.log(time.runtime(), "a");
       Proposer proposer =
           new Proposer(
-              MemberRuntime.system(),
+              time.runtime(),
               log,
               table,
-              TestCluster.gate(log, table),
+              TestCluster.gate(time.runtime(), log, table),
               loop,
-              TestCluster.tuning());
+              NodeTuning.defaults());
       OperatorCommandExecutor commands =
-          new OperatorCommandExecutor(
-              MemberRuntime.system(), proposer, table, TestCluster.AWAIT_TIMEOUT);
+          new OperatorCommandExecutor(time.runtime(), proposer, table, TestCluster.AWAIT_TIMEOUT);
       assertThatExceptionOfType(ExecutionException.class)
-          .isThrownBy(() -> commands.execute(operation).get(30, TimeUnit.SECONDS))
+          .isThrownBy(() -> time.await(commands.execute(operation)))
           .withCauseInstanceOf(IllegalArgumentException.class)
           .withMessageContaining(why);
     }

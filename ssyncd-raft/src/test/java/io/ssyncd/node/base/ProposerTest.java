@@ -13,8 +13,8 @@ import io.ssyncd.log.LoopbackLog;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.TestCluster;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.SessionTable;
 import java.nio.file.Path;
@@ -28,29 +28,31 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class ProposerTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private final SessionTable table = new SessionTable();
-  private final NodeLoop timer = MemberRuntime.system().newLoop("ssyncd-test");
+  private final NodeLoop timer = time.runtime().newLoop("ssyncd-test");
   private LoopbackCluster cluster;
   private Proposer proposer;
 
   @BeforeEach
   void startCluster() {
     cluster = new LoopbackCluster(directory, "a");
-    LoopbackLog log = cluster.log("a");
+    LoopbackLog log = cluster.log(time.runtime(), "a");
     log.start(table, new NoOpLogListener());
     cluster.elect("a");
     proposer =
         new Proposer(
-            MemberRuntime.system(),
+            time.runtime(),
             log,
             table,
-            TestCluster.gate(log, table)::requireSupportedByAllMembers,
+            TestCluster.gate(time.runtime(), log, table)::requireSupportedByAllMembers,
             timer,
-            TestCluster.tuning());
+            NodeTuning.defaults());
   }
 
   @AfterEach
@@ -82,7 +84,7 @@ class ProposerTest {
         .isThrownBy(() -> proposer.commit(startFeedEntry("f1"), Duration.ofMillis(20)))
         .withMessageContaining("may still");
     cluster.releaseProposals("a");
-    assertThat(table.awaitApplied(1)).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(time.awaitDone(table.awaitApplied(1))).succeedsWithin(Duration.ZERO);
   }
 
   @Test
@@ -92,7 +94,7 @@ class ProposerTest {
     CompletableFuture<?> open =
         proposer.proposeAndRetryWhile(
             () -> attempts.incrementAndGet() <= 3, "it", startFeedEntry("f1"));
-    assertThat(open).failsWithin(AWAIT_TIMEOUT);
+    assertThat(time.awaitDone(open)).failsWithin(Duration.ZERO);
     assertThat(open).isCancelled();
     byte[] next = startFeedEntry("f2");
     assertThat(proposer.commit(next, AWAIT_TIMEOUT).index()).isEqualTo(1);

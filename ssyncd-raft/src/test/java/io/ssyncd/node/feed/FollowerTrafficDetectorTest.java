@@ -8,29 +8,32 @@ import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.runtime.CancellableTask;
-import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 class FollowerTrafficDetectorTest {
-  private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
+  @RegisterExtension final VirtualTime time = new VirtualTime();
+  private final ScriptedEndpoint pound = new ScriptedEndpoint(time.runtime(), F1);
   private final LocalFeed feed =
       new LocalFeed(
-          MemberRuntime.system(),
+          time.runtime(),
           F1,
           pound,
           null,
-          MemberRuntime.system().newLoop("timer"),
+          time.runtime().newLoop("timer"),
           TestCluster.AWAIT_TIMEOUT,
-          new IngestQueueCounters(MemberRuntime.system()));
+          new IngestQueueCounters(time.runtime()));
   private final FollowerTrafficDetector traffic =
-      new FollowerTrafficDetector(MemberRuntime.system(), Duration.ZERO);
+      new FollowerTrafficDetector(time.runtime(), Duration.ZERO);
 
   private void simulateWindow(boolean busy) {
+    time.runFor(Duration.ofMillis(1));
     if (busy) {
       pound.eventCount.incrementAndGet();
     }

@@ -4,7 +4,6 @@ import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
@@ -20,7 +19,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.runtime.CancellableTask;
-import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
@@ -37,6 +36,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.slf4j.LoggerFactory;
@@ -48,18 +48,19 @@ import org.slf4j.LoggerFactory;
 class LocalFeedTest {
   private static final long MINUTE = Duration.ofMinutes(1).toNanos();
 
-  private final ScriptedEndpoint pound = new ScriptedEndpoint(F1);
+  @RegisterExtension final VirtualTime time = new VirtualTime();
+  private final ScriptedEndpoint pound = new ScriptedEndpoint(time.runtime(), F1);
   private final LocalFeed feed =
       new LocalFeed(
-          MemberRuntime.system(),
+          time.runtime(),
           F1,
           pound,
           null,
-          MemberRuntime.system().newLoop("timer"),
+          time.runtime().newLoop("timer"),
           TestCluster.AWAIT_TIMEOUT,
-          new IngestQueueCounters(MemberRuntime.system()));
+          new IngestQueueCounters(time.runtime()));
   private final SessionTable table = new SessionTable();
-  private long now = System.nanoTime();
+  private long now = time.runtime().nanoTime();
   private long sequence;
 
   @BeforeEach
@@ -94,7 +95,7 @@ class LocalFeedTest {
     applyBatch(new Mutation.Delete(session("old", 1).key()));
     assertThat(warnings()).containsExactly("sink-partial");
     // The client of the rejected session returns and is assigned an enabled backend.
-    applyBatch(new Mutation.Put(session("refused", System.currentTimeMillis() + 60_000)));
+    applyBatch(new Mutation.Put(session("refused", time.runtime().currentTimeMillis() + 60_000)));
     assertThat(warnings()).isEmpty();
     assertThat(feed.status().sink().state()).isEqualTo("VERIFIED");
     assertThat(feed.health().describeRecordsThatFailedToRestore()).isNull();
@@ -158,15 +159,16 @@ class LocalFeedTest {
     pound.gate = first;
     CancellableTask<?> operators = write(FeedWriter.WriteTrigger.OPERATOR);
     CancellableTask<?> promotions = write(FeedWriter.WriteTrigger.PROMOTION);
+    time.runUntilIdle();
     assertThat(state()).isEqualTo("WRITING");
     pound.midWriteGate = second;
     pound.gate = null;
     first.complete(null);
-    await().atMost(AWAIT_TIMEOUT).until(() -> pound.writing.get() == 1);
+    time.awaitThat(() -> pound.writing.get() == 1);
     pound.midWriteGate = null;
     second.complete(null);
-    assertThat(operators.result()).succeedsWithin(AWAIT_TIMEOUT);
-    assertThat(promotions.result()).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(time.awaitDone(operators.result())).succeedsWithin(Duration.ZERO);
+    assertThat(time.awaitDone(promotions.result())).succeedsWithin(Duration.ZERO);
     assertThat(state()).isEqualTo("VERIFIED");
     assertThat(feed.status().sink().writes()).isEqualTo(3);
   }
@@ -177,16 +179,16 @@ class LocalFeedTest {
   void everyKindOfWriteToPoundFailsOnTimeout(FeedWriter.WriteTrigger purpose) {
     LocalFeed shortTimeoutFeed =
         new LocalFeed(
-            MemberRuntime.system(),
+            time.runtime(),
             F1,
             pound,
             null,
-            MemberRuntime.system().newLoop("timer"),
+            time.runtime().newLoop("timer"),
             Duration.ofMillis(20),
-            new IngestQueueCounters(MemberRuntime.system()));
+            new IngestQueueCounters(time.runtime()));
     pound.gate = new CompletableFuture<>();
-    assertThat(write(shortTimeoutFeed, WriteOrder.Fence.NONE, purpose).result())
-        .failsWithin(AWAIT_TIMEOUT)
+    assertThat(time.awaitDone(write(shortTimeoutFeed, WriteOrder.Fence.NONE, purpose).result()))
+        .failsWithin(Duration.ZERO)
         .withThrowableOfType(ExecutionException.class)
         .withMessageContaining("timed out");
     assertThat(shortTimeoutFeed.status().sink().lastError()).contains("timed out");
@@ -199,8 +201,8 @@ class LocalFeedTest {
   @Test
   void doesNotWarnWhenRoleChangeAbortsWrite() {
     for (FeedWriter.WriteTrigger purpose : FeedWriter.WriteTrigger.values()) {
-      assertThat(write(feed, () -> false, purpose).result())
-          .failsWithin(AWAIT_TIMEOUT)
+      assertThat(time.awaitDone(write(feed, () -> false, purpose).result()))
+          .failsWithin(Duration.ZERO)
           .withThrowableOfType(ExecutionException.class)
           .withCauseInstanceOf(FencedException.class);
       assertThat(feed.warnings()).noneMatch(warning -> warning.code().equals("sink-failed"));
@@ -214,10 +216,11 @@ class LocalFeedTest {
    */
   @Test
   void manualWriteUpdatesStatusAfterAbortedPromotion() {
-    assertThat(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result())
-        .failsWithin(AWAIT_TIMEOUT);
+    assertThat(time.awaitDone(write(feed, () -> false, FeedWriter.WriteTrigger.PROMOTION).result()))
+        .failsWithin(Duration.ZERO);
     assertThat(state()).isEqualTo("IDLE");
-    assertThat(write(FeedWriter.WriteTrigger.OPERATOR).result()).succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(time.awaitDone(write(FeedWriter.WriteTrigger.OPERATOR).result()))
+        .succeedsWithin(Duration.ZERO);
     assertThat(state()).isEqualTo("VERIFIED");
   }
 
@@ -252,16 +255,16 @@ class LocalFeedTest {
    * Creates a feed whose sink throws an unexpected exception whenever it is polled for emptied
    * scopes.
    */
-  private static LocalFeed failingFeed(Feed feed) {
-    ScriptedEndpoint endpoint = new ScriptedEndpoint(feed);
+  private LocalFeed failingFeed(Feed feed) {
+    ScriptedEndpoint endpoint = new ScriptedEndpoint(time.runtime(), feed);
     endpoint.emptiedFailure = new IllegalStateException("a bug");
     return new LocalFeed(
-        MemberRuntime.system(),
+        time.runtime(),
         feed,
         endpoint,
         null,
-        MemberRuntime.system().newLoop("timer"),
+        time.runtime().newLoop("timer"),
         AWAIT_TIMEOUT,
-        new IngestQueueCounters(MemberRuntime.system()));
+        new IngestQueueCounters(time.runtime()));
   }
 }

@@ -2,7 +2,6 @@ package io.ssyncd.node.feed;
 
 import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.Entry;
@@ -14,8 +13,8 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeConfig.Materialise;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.ScriptedEndpoint;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.vip.VipWatches;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -32,8 +31,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Tests which events start a standby's write. No timer runs, so each tick is explicit. */
 class StandbySyncSchedulerTest {
@@ -47,14 +46,15 @@ class StandbySyncSchedulerTest {
   /** At a limit of 1 percent, a write that uses this much CPU time causes a pause of 50 s. */
   private static final Duration EXPENSIVE_WRITE = Duration.ofMillis(500);
 
-  private final NodeLoop loop = MemberRuntime.system().newLoop("node");
+  @RegisterExtension final VirtualTime time = new VirtualTime();
+  private final NodeLoop loop = time.runtime().newLoop("node");
   private final SessionTable table = new SessionTable();
-  private final ScriptedEndpoint.Host host = new ScriptedEndpoint.Host(MemberRuntime.system());
+  private final ScriptedEndpoint.Host host = new ScriptedEndpoint.Host(time.runtime());
   private final ScriptedEndpoint haproxy = host.prepare(HAPROXY);
   private final ScriptedEndpoint custom = host.prepare(CUSTOM);
   private final LocalFeedRegistry feeds =
       new LocalFeedRegistry(
-          MemberRuntime.system(),
+          time.runtime(),
           List.of(HAPROXY, CUSTOM),
           () -> table,
           loop,
@@ -89,7 +89,7 @@ class StandbySyncSchedulerTest {
     NodeConfig config = new NodeConfig(Path.of("unused"), log, List.of(HAPROXY, CUSTOM));
     scheduler =
         new StandbySyncScheduler(
-            MemberRuntime.system(),
+            time.runtime(),
             config.withMaterialise(settings),
             table,
             feeds,
@@ -102,7 +102,7 @@ class StandbySyncSchedulerTest {
   }
 
   private void runOnLoop(Runnable task) {
-    CompletableFuture.runAsync(task, loop).join();
+    time.runtime().join(CompletableFuture.runAsync(task, loop));
   }
 
   private void tick(boolean quorum) {
@@ -118,26 +118,16 @@ class StandbySyncSchedulerTest {
 
   /** Waits until no write runs and none is about to start, and then checks the totals. */
   private void assertWriteCounts(long toHaproxy, long toCustom) {
-    await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(2)).until(this::isIdle);
+    time.runUntilIdle();
     assertThat(haproxy.count("write")).isEqualTo(toHaproxy);
     assertThat(custom.count("write")).isEqualTo(toCustom);
-  }
-
-  private boolean isIdle() {
-    long before = haproxy.count("write") + custom.count("write");
-    // A write passes from the node thread to its writer and back, and may then start another.
-    for (int pass = 0; pass < 2; pass++) {
-      runOnLoop(() -> {});
-      feeds.allFeeds().forEach(local -> local.writer().submit(endpoint -> true).join());
-    }
-    return before == haproxy.count("write") + custom.count("write");
   }
 
   private CompletableFuture<Void> startBlockedWrite() {
     CompletableFuture<Void> gate = new CompletableFuture<>();
     haproxy.gate = gate;
     commit(Kind.HAPROXY);
-    await().atMost(AWAIT_TIMEOUT).until(() -> haproxy.writing.get() == 1);
+    time.awaitThat(() -> haproxy.writing.get() == 1);
     return gate;
   }
 
@@ -204,7 +194,6 @@ class StandbySyncSchedulerTest {
   }
 
   @Test
-  @Tag("node")
   void exemptWritesNeitherWaitForCpuLimitNorDelayOtherKinds() {
     Map<Kind, Duration> pauses =
         Map.of(Kind.HAPROXY, Duration.ZERO, Kind.CUSTOM, Duration.ofNanos(1));

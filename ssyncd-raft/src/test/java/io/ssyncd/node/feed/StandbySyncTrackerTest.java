@@ -9,14 +9,14 @@ import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.ingest.IngestQueueCounters;
-import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 
 /**
  * Tests that a standby's sink that needs a full write counts as lagging, even if no log entry has
@@ -25,30 +25,29 @@ import org.junit.jupiter.api.Test;
 class StandbySyncTrackerTest {
   private static final Duration LONG = Duration.ofSeconds(10);
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   private final LocalFeed local =
       new LocalFeed(
-          MemberRuntime.system(),
+          time.runtime(),
           F1,
-          new ScriptedEndpoint(F1),
+          new ScriptedEndpoint(time.runtime(), F1),
           null,
-          MemberRuntime.system().newLoop("timer"),
+          time.runtime().newLoop("timer"),
           TestCluster.AWAIT_TIMEOUT,
-          new IngestQueueCounters(MemberRuntime.system()));
+          new IngestQueueCounters(time.runtime()));
   private final StandbySyncTracker feed =
       new StandbySyncTracker(
-          MemberRuntime.system(), local, new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(1)));
+          time.runtime(), local, new Backoff(Duration.ofSeconds(1), Duration.ofSeconds(1)));
 
   private void write() throws Exception {
     List<ScopeReport> reports =
-        feed.startWrite(new SessionTable(), WriteOrder.Fence.NONE, false)
-            .result()
-            .get(20, TimeUnit.SECONDS);
+        time.await(feed.startWrite(new SessionTable(), WriteOrder.Fence.NONE, false).result());
     feed.onWriteEnded(reports);
   }
 
   @Test
   void standbyReportsLagWhileItsProxyLacksReplicatedSessions() throws Exception {
-    long later = System.nanoTime() + LONG.multipliedBy(2).toNanos();
+    long later = time.runtime().nanoTime() + LONG.multipliedBy(2).toNanos();
     assertThat(feed.unwrittenLogEntryCount()).isEqualTo(1);
     assertThat(feed.isInitialSyncOverdue(later, LONG)).isTrue();
     write();

@@ -46,6 +46,7 @@ public final class SimulatedRuntime implements MemberRuntime {
   private final Map<String, Runnable> observersByThread = new HashMap<>();
   private @Nullable HostClock hostClock;
   private long clockErrorMs;
+  private long cpuNanos;
   private boolean paused;
   private boolean killed;
 
@@ -138,10 +139,15 @@ public final class SimulatedRuntime implements MemberRuntime {
     return hostClock;
   }
 
-  /** Simulated work takes no CPU time. */
+  /** Advances the CPU clock, which all threads of this process share, but not the virtual time. */
+  public void useCpuTime(Duration duration) {
+    cpuNanos += nanos(duration);
+  }
+
+  /** Simulated work takes no CPU time, unless a model calls {@link #useCpuTime}. */
   @Override
   public long threadCpuNanos() {
-    return 0;
+    return cpuNanos;
   }
 
   @Override
