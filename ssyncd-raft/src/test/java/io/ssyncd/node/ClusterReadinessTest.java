@@ -1,15 +1,14 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.Readiness.Impact;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.nio.file.Files;
@@ -22,15 +21,14 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that every member knows each member's readiness for a failover, and that handovers take
  * readiness into account.
  */
-@Tag("node")
 class ClusterReadinessTest {
   private static final List<String> ALL = List.of("a", "b", "c");
   private static final String FARM = "http f1";
@@ -39,12 +37,13 @@ class ClusterReadinessTest {
   /** At an estimated 0.2 ms per session, writing this many sessions takes more than two seconds. */
   private static final int LARGE_SESSION_COUNT = 12_000;
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
     Duration pause = Duration.ofMillis(10);
     cluster.materialise =
@@ -97,14 +96,12 @@ class ClusterReadinessTest {
 
   private void awaitReadinessOnAllMembers(
       String member, String subject, Predicate<Readiness> expected) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(
-            () ->
-                ALL.forEach(
-                    name ->
-                        assertThat(readinessSeenBy(name, member).readinessFor(subject))
-                            .matches(expected)));
+    time.awaitAsserted(
+        () ->
+            ALL.forEach(
+                name ->
+                    assertThat(readinessSeenBy(name, member).readinessFor(subject))
+                        .matches(expected)));
   }
 
   private List<Warning> notReadyWarnings(String observer) {
@@ -114,9 +111,7 @@ class ClusterReadinessTest {
   }
 
   private void awaitHealthy() {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(() -> ALL.forEach(name -> assertThat(notReadyWarnings(name)).isEmpty()));
+    time.awaitAsserted(() -> ALL.forEach(name -> assertThat(notReadyWarnings(name)).isEmpty()));
   }
 
   @Test
@@ -202,16 +197,14 @@ class ClusterReadinessTest {
     proxy.readiness = NO_RULES;
     proxy.unreachable = true;
     cluster.farmEndpoint("a").putRecord(session("second", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
     Readiness stillDead = Readiness.unavailable("it is still dead");
     proxy.readiness = stillDead;
     awaitReadinessOnAllMembers("b", FARM, stillDead::equals);
 
     proxy.unreachable = false;
     proxy.readiness = Readiness.READY;
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> readinessSeenBy("b", "b").readinessFor(FARM).impact() != Impact.OUTAGE);
+    time.awaitThat(() -> readinessSeenBy("b", "b").readinessFor(FARM).impact() != Impact.OUTAGE);
     assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict())
         .isNotEqualTo(Verdict.REFUSE);
     awaitHealthy();
@@ -221,9 +214,7 @@ class ClusterReadinessTest {
   void leaderHandsOverToReadyStandbyAfterProxyRestart() throws Exception {
     start();
     addSessions();
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.farmEndpoint("c").localRecords.size() == LARGE_SESSION_COUNT + 1);
+    time.awaitThat(() -> cluster.farmEndpoint("c").localRecords.size() == LARGE_SESSION_COUNT + 1);
     cluster.farmEndpoint("b").readiness = NO_RULES;
     awaitReadinessOnAllMembers("b", FARM, NO_RULES::equals);
 
@@ -272,7 +263,7 @@ class ClusterReadinessTest {
     assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
     awaitHealthy();
 
-    cluster.node("a").execute(new Entry.Operation.StopFeed(F1)).get();
+    time.await(cluster.node("a").execute(new Entry.Operation.StopFeed(F1)));
     awaitReadinessOnAllMembers(
         "a", FARM, reported -> reported.deliberate() && reported.impact() == Impact.STATE_LOST);
     awaitHealthy();
@@ -330,13 +321,11 @@ class ClusterReadinessTest {
     awaitReadinessOnAllMembers("b", "recent", NO_RULES::equals);
     assertThat(cluster.node("b").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> {
-              cluster.farmEndpoint("b").putRecord(session("client", 1));
-              return cluster.node("b").checkLeadershipTransfer("b").verdict() == Verdict.PROCEED;
-            });
+    time.awaitThat(
+        () -> {
+          cluster.farmEndpoint("b").putRecord(session("client", 1));
+          return cluster.node("b").checkLeadershipTransfer("b").verdict() == Verdict.PROCEED;
+        });
   }
 
   @Test

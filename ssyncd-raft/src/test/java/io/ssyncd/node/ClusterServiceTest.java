@@ -1,10 +1,9 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Outcome;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -12,6 +11,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -19,12 +19,12 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("node")
 class ClusterServiceTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private final Map<String, SummingService> sums = new ConcurrentHashMap<>();
   private TestCluster cluster;
@@ -102,57 +102,54 @@ class ClusterServiceTest {
   }
 
   private void awaitSum(String member, long sum) {
-    await().atMost(AWAIT_TIMEOUT).until(() -> sums.get(member).sum.get() == sum);
+    time.awaitThat(() -> sums.get(member).sum.get() == sum);
   }
 
   @Test
   void newLeaderStartsReplicatingOnlyWhenPluginIsReady() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "w");
+    cluster = new TestCluster(time, directory, "a", "b", "w");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
     cluster.log.elect("a");
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> sums.get("a").epoch > 0);
+    time.awaitThat(() -> sums.get("a").epoch > 0);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.WRITING);
     sums.get("a").ready.complete(null);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(sums.get("a").epoch).isEqualTo(cluster.node("a").status().epoch());
 
     ClusterLink link = sums.get("b").link;
-    assertThat(link.propose(singleByte(5)))
-        .succeedsWithin(AWAIT_TIMEOUT)
+    assertThat(time.awaitDone(link.propose(singleByte(5))))
+        .succeedsWithin(Duration.ZERO)
         .satisfies(committed -> assertThat(committed.outcome()).isEqualTo(Outcome.APPLIED));
     awaitSum("w", 5);
-    assertThat(link.ask("w", singleByte(7)))
-        .succeedsWithin(AWAIT_TIMEOUT)
+    assertThat(time.awaitDone(link.ask("w", singleByte(7))))
+        .succeedsWithin(Duration.ZERO)
         .isEqualTo(new byte[] {7, 5});
     sums.get("w").link.publish(singleByte(9));
-    await().atMost(AWAIT_TIMEOUT).until(() -> link.notices().equals(Map.of("w", singleByte(9))));
-    assertThat(cluster.node("a").compareDigests())
-        .succeedsWithin(AWAIT_TIMEOUT)
+    time.awaitThat(() -> link.notices().equals(Map.of("w", singleByte(9))));
+    assertThat(time.awaitDone(cluster.node("a").compareDigests()))
+        .succeedsWithin(Duration.ZERO)
         .satisfies(report -> assertThat(report.equal()).isTrue());
   }
 
   @Test
   void pluginCanVetoLeadershipHandover() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.services = name -> List.of(sums.computeIfAbsent(name, unused -> new SummingService()));
     cluster.startAll();
     sums.values().forEach(sum -> sum.ready.complete(null));
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.INGESTING);
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                !cluster.node("a").transfer(null).isDone() && sums.get("a").successor.equals("c"));
+    time.awaitThat(
+        () -> !cluster.node("a").transfer(null).isDone() && sums.get("a").successor.equals("c"));
 
     assertThat(sums.get("a").link.leads()).isTrue();
     CompletableFuture<Void> handed = cluster.node("a").transfer("c");
     sums.get("a").successorReady.completeExceptionally(new IOException("its copy is old"));
-    assertThat(handed)
-        .failsWithin(AWAIT_TIMEOUT)
+    assertThat(time.awaitDone(handed))
+        .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .withMessageContaining("its copy is old");
     assertThat(sums.get("a").link.leads()).isTrue();
@@ -160,8 +157,8 @@ class ClusterServiceTest {
 
   @Test
   void proposalFailsIfAnyMemberLacksThePlugin() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
-    cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
+    cluster = new TestCluster(time, directory, "a", "b", "c");
+
     cluster.services =
         name ->
             name.equals("c")
@@ -170,8 +167,8 @@ class ClusterServiceTest {
     cluster.startAll();
     cluster.log.elect("a");
 
-    assertThat(sums.get("a").link.propose(singleByte(5)))
-        .failsWithin(AWAIT_TIMEOUT)
+    assertThat(time.awaitDone(sums.get("a").link.propose(singleByte(5))))
+        .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .withMessageContaining("Waiting for: c");
     assertThat(sums.get("b").sum).hasValue(0);

@@ -1,10 +1,8 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.session.Feed;
@@ -14,16 +12,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests a sink that also writes records of another kind. Here the xt_recent sink writes the
  * sessions of a Pound farm.
  */
-@Tag("node")
 class CrossKindWriteTest extends PromotionFixture {
   private static final Scope FARM = Scope.farm("f1");
 
@@ -48,8 +43,8 @@ class CrossKindWriteTest extends PromotionFixture {
     assertThat(farm.elsewhere.test(FARM)).isTrue();
     assertThat(farm.elsewhere.test(Scope.farm("f2"))).isFalse();
 
-    cluster.node("a").execute(new Operation.StopFeed(Feed.RECENT)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !farm.elsewhere.test(FARM));
+    time.await(cluster.node("a").execute(new Operation.StopFeed(Feed.RECENT)));
+    time.awaitThat(() -> !farm.elsewhere.test(FARM));
   }
 
   @Test
@@ -68,13 +63,13 @@ class CrossKindWriteTest extends PromotionFixture {
     cluster.awaitSessionCount("b", 1);
     WriteRequest request =
         new WriteRequest(Set.of(Kind.RECENT), Scope.table("T"), true, false, false);
-    assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors())
+    assertThat(time.await(cluster.node("b").write(request)).errors())
         .singleElement()
         .asString()
         .contains("no records")
         .endsWith("recent T");
     mirrorFarmIntoRecentTables("b");
-    assertThat(cluster.node("b").write(request).get(10, TimeUnit.SECONDS).errors()).isEmpty();
+    assertThat(time.await(cluster.node("b").write(request)).errors()).isEmpty();
   }
 
   @Test
@@ -85,10 +80,8 @@ class CrossKindWriteTest extends PromotionFixture {
     cluster.startAll();
     ScriptedEndpoint tables = mirrorFarmIntoRecentTables("b");
     cluster.electAndAwaitIngest("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> tables.count("wrote") > 0);
+    time.awaitThat(() -> tables.count("wrote") > 0);
     cluster.farmEndpoint("a").putRecord(session("k", 1));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> tables.orders.stream().anyMatch(each -> each.scopes().contains(FARM)));
+    time.awaitThat(() -> tables.orders.stream().anyMatch(each -> each.scopes().contains(FARM)));
   }
 }

@@ -1,27 +1,31 @@
 package io.ssyncd.node;
 
 import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.vip.NotifyFifoTest;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that a host that cannot serve clients gives up leadership and the VIP if another host can
  * serve.
  */
-@Tag("node")
 class DeadPoundTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
   private final Map<String, FileChannel> keepalived = new HashMap<>();
@@ -35,7 +39,7 @@ class DeadPoundTest {
   }
 
   private void start(String... names) throws Exception {
-    cluster = new TestCluster(directory, names);
+    cluster = new TestCluster(time, directory, names);
     cluster.startAll();
   }
 
@@ -46,29 +50,28 @@ class DeadPoundTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
     cluster.farmEndpoint("a").unreachable = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
+    time.awaitThat(() -> !"a".equals(cluster.log.leader()));
     String successor = cluster.log.leader();
     cluster.awaitState(successor, NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-50"));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue(successor).equals("100"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("-50"));
+    time.awaitThat(() -> cluster.readTrackValue(successor).equals("100"));
     cluster.farmEndpoint("a").unreachable = false;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("0"));
     assertThat(cluster.log.transfers()).containsExactly(successor);
   }
 
   @Test
   void briefPoundOutageCausesNoHandover() throws Exception {
-    cluster = new TestCluster(directory, "a", "b");
-    cluster.tuning = TestCluster.tuningWithStatusMaxAge(Duration.ofMinutes(10));
+    cluster = new TestCluster(time, directory, "a", "b");
+
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").unreachable = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> !isPoundConnected("a"));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .during(Duration.ofMillis(300))
-        .until(() -> cluster.readTrackValue("a").equals("50"));
+    time.awaitThat(() -> !isPoundConnected("a"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("50"));
+    time.assertHoldsFor(Duration.ofMillis(300), () -> cluster.readTrackValue("a").equals("50"));
     cluster.farmEndpoint("a").unreachable = false;
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -78,13 +81,13 @@ class DeadPoundTest {
    */
   @Test
   void leaderWithDeadPoundStaysLeaderIfItCannotMoveVip() throws Exception {
-    cluster = new TestCluster(directory, "a", "b");
+    cluster = new TestCluster(time, directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").unreachable = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> !isPoundConnected("a"));
-    await().during(Duration.ofMillis(300)).until(() -> "a".equals(cluster.log.leader()));
+    time.awaitThat(() -> !isPoundConnected("a"));
+    time.assertHoldsFor(SETTLE_TIME, () -> "a".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -97,20 +100,17 @@ class DeadPoundTest {
     start("a", "b");
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("b").unreachable = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("-50"));
+    time.awaitThat(() -> cluster.readTrackValue("b").equals("-50"));
     cluster.farmEndpoint("a").unreachable = true;
-    await()
-        .during(Duration.ofMillis(500))
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.readTrackValue("a").equals("50")
-                    && cluster.readTrackValue("b").equals("0"));
+    Callable<Boolean> leaderKeepsVip =
+        () -> cluster.readTrackValue("a").equals("50") && cluster.readTrackValue("b").equals("0");
+    time.awaitThat(leaderKeepsVip);
+    time.assertHoldsFor(SETTLE_TIME, leaderKeepsVip);
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.farmEndpoint("b").unreachable = false;
     cluster.awaitState("b", NodeState.INGESTING);
     cluster.farmEndpoint("a").unreachable = false;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("0"));
     assertThat(cluster.log.transfers()).containsExactly("b");
   }
 
@@ -119,6 +119,7 @@ class DeadPoundTest {
    * other host takes the VIP until leadership moves.
    */
   @Test
+  @Tag("node")
   void keepalivedFaultOnLeaderCausesOneHandoverWithoutFlapping() throws Exception {
     startWithStrictGate("a", "b");
     sendKeepalivedState("a", "BACKUP", 103);
@@ -149,6 +150,7 @@ class DeadPoundTest {
    * another host has a higher priority.
    */
   @Test
+  @Tag("node")
   void degradedLeaderHandsOverOnlyToMemberWithHigherVrrpPriority() throws Exception {
     startWithStrictGate("a", "b");
     // Member b's low priority above comes from its own track file, which holds keepalived in FAULT.
@@ -175,6 +177,7 @@ class DeadPoundTest {
     assertThat(cluster.log.transfers()).containsExactly("b");
   }
 
+  /** Starts a cluster on real time, because a read from a FIFO would stop the simulation. */
   private void startWithStrictGate(String... names) throws Exception {
     cluster = new TestCluster(directory, names);
     cluster.gate = NodeConfig.Gate.STRICT;

@@ -4,29 +4,29 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.diff.TableDiff;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
 import java.nio.file.Path;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that any member can list the records that differ between two members. */
-@Tag("node")
 class DiffTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void startCluster() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
   }
@@ -97,9 +97,7 @@ class DiffTest {
     }
     cluster.awaitSessionCount("a", 501);
     long lastIndex = cluster.log.entries().size();
-    await()
-        .atMost(TestCluster.AWAIT_TIMEOUT)
-        .until(() -> cluster.logs.get("c").status().appliedIndex() >= lastIndex);
+    time.awaitThat(() -> cluster.logs.get("c").status().appliedIndex() >= lastIndex);
     cluster.log.corruptEntries("c", 0);
     TableDiff diff = cluster.node("b").diff("c", "b", 20);
     assertThat(diff.records()).hasSize(20).allMatch(each -> each.first() == null);

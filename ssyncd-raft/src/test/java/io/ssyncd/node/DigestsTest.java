@@ -1,37 +1,36 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.DigestReport.Result;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that members compare their state digests at the same log index, and that a mismatch warning
  * names the members.
  */
-@Tag("node")
 class DigestsTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.digestEvery = Duration.ofMillis(100);
   }
 
@@ -49,7 +48,7 @@ class DigestsTest {
   }
 
   private DigestReport compare(String node) throws Exception {
-    return cluster.node(node).compareDigests().get(20, TimeUnit.SECONDS);
+    return time.await(cluster.node(node).compareDigests());
   }
 
   @Test
@@ -73,42 +72,38 @@ class DigestsTest {
   @Test
   void leaderComparesDigestsOnlyAfterReplicatedStateChanges() throws Exception {
     startLeaderWithTwoSessions();
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> {
-              DigestReport seen = cluster.node("b").status().compared();
-              return seen.equal() && seen.digest().equals(cluster.node("b").status().digest());
-            });
+    time.awaitThat(
+        () -> {
+          DigestReport seen = cluster.node("b").status().compared();
+          return seen.equal() && seen.digest().equals(cluster.node("b").status().digest());
+        });
     // While the state is unchanged, the leader must propose no further digest comparisons.
     int entries = cluster.log.entries().size();
-    await().pollDelay(Duration.ofMillis(300)).until(() -> true);
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.entries()).hasSize(entries);
   }
 
   @Test
   void allMembersWarnWhenReplicatedStateDigestsDiffer() throws Exception {
     startLeaderWithTwoSessions();
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().inSync());
+    time.awaitThat(() -> cluster.node("a").status().inSync());
     cluster.log.corruptEntries("c", 1);
     cluster.farmEndpoint("a").putRecord(session("m", 3));
     cluster.awaitSessionCount("a", 3);
     for (String name : new String[] {"a", "b", "c"}) {
-      // Poll, because two members may report their digests before the third one does.
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .untilAsserted(
-              () -> {
-                NodeStatus status = cluster.node(name).status();
-                assertThat(status.inSync()).isFalse();
-                assertThat(status.warnings())
-                    .filteredOn(warning -> warning.code().equals("digest-differs"))
-                    .singleElement()
-                    .extracting(Warning::text)
-                    .asString()
-                    .contains("a, b versus c")
-                    .contains("in http f1");
-              });
+      // Retry, because two members may report their digests before the third one does.
+      time.awaitAsserted(
+          () -> {
+            NodeStatus status = cluster.node(name).status();
+            assertThat(status.inSync()).isFalse();
+            assertThat(status.warnings())
+                .filteredOn(warning -> warning.code().equals("digest-differs"))
+                .singleElement()
+                .extracting(Warning::text)
+                .asString()
+                .contains("a, b versus c")
+                .contains("in http f1");
+          });
     }
     DigestReport report = compare("c");
     assertThat(report.differs()).isTrue();
@@ -124,24 +119,18 @@ class DigestsTest {
   void leaderThatMissesTheOnlyChangeIsOutvotedAndHandsOver() throws Exception {
     startLeaderWithTwoSessions();
     // A member accepts a clear only once it has caught up.
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .ignoreExceptions()
-        .untilAsserted(() -> cluster.node("b").clear(Kind.NFT, null).join());
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster
-                    .node("b")
-                    .status()
-                    .digest()
-                    .equals(cluster.node("b").status().compared().digest()));
+    time.awaitThat(cluster.node("b")::hasCaughtUpWithLogSinceStartup);
+    time.await(cluster.node("b").clear(Kind.NFT, null));
+    time.awaitThat(
+        () ->
+            cluster
+                .node("b")
+                .status()
+                .digest()
+                .equals(cluster.node("b").status().compared().digest()));
     cluster.log.corruptEntries("a", 1);
-    cluster.node("b").clear(Kind.HTTP, null).join();
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(() -> assertThat(cluster.node("a").status().leader()).isIn("b", "c"));
+    time.runtime().join(cluster.node("b").clear(Kind.HTTP, null));
+    time.awaitAsserted(() -> assertThat(cluster.node("a").status().leader()).isIn("b", "c"));
     assertThat(cluster.node("a").status().warnings())
         .anyMatch(warning -> warning.text().contains("The state of a differs"));
     assertThat(cluster.node("a").diff("a", "b", 10).equal()).isFalse();
@@ -161,7 +150,7 @@ class DigestsTest {
 
   @Test
   void digestComparisonFailsWithoutQuorum() throws Exception {
-    cluster.tuning = TestCluster.tuningWithShortCommandTimeout();
+
     startLeaderWithTwoSessions();
     cluster.log.isolate("b");
     cluster.log.isolate("c");

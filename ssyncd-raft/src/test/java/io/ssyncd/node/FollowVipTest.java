@@ -1,10 +1,12 @@
 package io.ssyncd.node;
 
 import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.vip.NotifyFifoTest;
 import io.ssyncd.node.vip.VipWatch;
 import java.net.InetAddress;
@@ -20,6 +22,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -28,15 +31,15 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that leadership follows the VIP, as detected from keepalived notifications or the host's
  * interface addresses.
  */
-@Tag("node")
 class FollowVipTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
   private final Map<String, FileChannel> keepalived = new HashMap<>();
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.follow = true;
   }
 
@@ -46,6 +49,12 @@ class FollowVipTest {
     for (FileChannel fifo : keepalived.values()) {
       fifo.close();
     }
+  }
+
+  /** Replaces the unstarted cluster, because a read from a FIFO would stop the simulation. */
+  private void useRealTime() {
+    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster.follow = true;
   }
 
   private void startWithNotifyFifos() throws Exception {
@@ -64,7 +73,10 @@ class FollowVipTest {
   }
 
   @Test
+  @Tag("node")
+  @Tag("short")
   void memberInVrrpMasterStateBecomesLeader() throws Exception {
+    useRealTime();
     startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
@@ -85,8 +97,10 @@ class FollowVipTest {
    * request failed and was retried only five seconds later.
    */
   @Test
+  @Tag("node")
   void retriesFailedLeadershipTransferToVipHolderPromptly() throws Exception {
-    cluster.tuning = TestCluster.tuning(Duration.ofMinutes(10));
+    useRealTime();
+    cluster.transferPause = Duration.ofMinutes(10);
     startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
@@ -99,7 +113,9 @@ class FollowVipTest {
   }
 
   @Test
+  @Tag("node")
   void leadershipFollowsVipAfterVrrpFault() throws Exception {
+    useRealTime();
     startWithNotifyFifos();
     sendKeepalivedState("a", "MASTER");
     cluster.electAndAwaitIngest("a");
@@ -111,7 +127,9 @@ class FollowVipTest {
   }
 
   @Test
+  @Tag("node")
   void leadershipStopsFollowingFlappingVip() throws Exception {
+    useRealTime();
     cluster.holdDown = Duration.ofMinutes(5);
     startWithNotifyFifos();
     sendKeepalivedState("a", "MASTER");
@@ -142,8 +160,8 @@ class FollowVipTest {
     cluster.usesNotifyFifo = true;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_UNKNOWN));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.NOTIFY_FIFO));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_UNKNOWN));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.NOTIFY_FIFO));
     assertThat(vipLocation("a")).isEqualTo("unknown");
     assertThat(cluster.log.transfers()).isEmpty();
   }
@@ -172,7 +190,8 @@ class FollowVipTest {
 
     // Without any keepalived in the cluster, another program may move the VIP.
     running.set(false);
-    await().atMost(AWAIT_TIMEOUT).until(() -> ownRefusals("c").isEmpty());
+    time.awaitThat(() -> ownRefusals("c").isEmpty());
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -188,7 +207,7 @@ class FollowVipTest {
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
     cluster.awaitState("b", NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
   }
 
   /** Returns the switch that keeps b's keepalived running. */
@@ -217,7 +236,7 @@ class FollowVipTest {
   }
 
   private void awaitOwnRefusal(String name, String reason) {
-    await().atMost(AWAIT_TIMEOUT).until(() -> ownRefusals(name).toString().contains(reason));
+    time.awaitThat(() -> ownRefusals(name).toString().contains(reason));
   }
 
   private List<String> ownRefusals(String name) {
@@ -232,7 +251,7 @@ class FollowVipTest {
     InetAddress address = InetAddress.getByName("10.99.0.1");
     cluster.vip = List.of(address);
     cluster.holdDown = Duration.ofMinutes(5);
-    cluster.tuning = TestCluster.tuningWithVipPollInterval(Duration.ofMinutes(10));
+    cluster.vipPollInterval = Duration.ofMinutes(10);
     cluster.addresses.get("a").add(address);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
@@ -241,7 +260,7 @@ class FollowVipTest {
     List<String> earlierTransfers = cluster.log.transfers();
     cluster.addresses.get("a").clear();
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> vipLocation("a").equals("elsewhere"));
+    time.awaitThat(() -> vipLocation("a").equals("elsewhere"));
     cluster.awaitState("b", NodeState.VERIFIED);
     assertThat(cluster.log.transfers()).isEqualTo(earlierTransfers);
   }

@@ -2,25 +2,27 @@ package io.ssyncd.node;
 
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.history.RecordHistory;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.SessionKey;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that every member can report a record's change history and the past leader changes. */
 class HistoryTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void startCluster() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
   }
@@ -37,13 +39,7 @@ class HistoryTest {
     cluster.farmEndpoint("a").putRecord(session("other", 1));
     cluster.awaitSessionCountOnAll(2);
     for (String queriedMember : new String[] {"a", "b", "c"}) {
-      // The table shows a record just before the log counts its entry as applied.
-      LogHistory history =
-          await()
-              .atMost(TestCluster.AWAIT_TIMEOUT)
-              .until(
-                  () -> cluster.node(queriedMember).history(key::equals, 10),
-                  found -> found.records().stream().noneMatch(each -> each.changes().isEmpty()));
+      LogHistory history = cluster.node(queriedMember).history(key::equals, 10);
       assertThat(history.from()).isEqualTo(1);
       assertThat(history.records()).hasSize(1);
       RecordHistory record = history.records().get(0);
@@ -59,16 +55,14 @@ class HistoryTest {
   void everyMemberRecordsLeaderChanges() {
     cluster.log.elect("b");
     for (String queriedMember : new String[] {"a", "b", "c"}) {
-      await()
-          .atMost(TestCluster.AWAIT_TIMEOUT)
-          .until(
-              () -> {
-                LeaderChange newest = cluster.node(queriedMember).leaderChanges().get(0);
-                return newest.to().equals("b")
-                    && "a".equals(newest.from())
-                    && newest.verifiedMs() != null
-                    && newest.ingestingMs() != null;
-              });
+      time.awaitThat(
+          () -> {
+            LeaderChange newest = cluster.node(queriedMember).leaderChanges().get(0);
+            return newest.to().equals("b")
+                && "a".equals(newest.from())
+                && newest.verifiedMs() != null
+                && newest.ingestingMs() != null;
+          });
     }
   }
 }

@@ -1,34 +1,36 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.SplittableRandom;
+import java.util.Random;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class IngestTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
   }
 
   @AfterEach
@@ -40,6 +42,15 @@ class IngestTest {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     return cluster.farmEndpoint("a");
+  }
+
+  /**
+   * Shortly after its promotion, a leader commits its pending changes regardless of the interval.
+   */
+  private ScriptedEndpoint startSettledLeaderAndGetPound() throws Exception {
+    ScriptedEndpoint pound = startLeaderAndGetPound();
+    time.runFor(SETTLE_TIME);
+    return pound;
   }
 
   private List<Entry.Batch> batches() throws Exception {
@@ -57,7 +68,7 @@ class IngestTest {
     ScriptedEndpoint pound = startLeaderAndGetPound();
     cluster.log.holdProposals("a");
     pound.putRecord(session("first", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     for (int i = 0; i < 1000; i++) {
       pound.putRecord(session("k" + i % 10, i));
     }
@@ -74,16 +85,13 @@ class IngestTest {
   @Test
   void commitsFirstChangeAtOnceAndHoldsTheNextForTheCommitInterval() throws Exception {
     cluster.commitInterval = Duration.ofDays(1);
-    ScriptedEndpoint pound = startLeaderAndGetPound();
+    ScriptedEndpoint pound = startSettledLeaderAndGetPound();
 
     pound.putRecord(session("first", 1));
     cluster.awaitSessionCountOnAll(1);
     pound.putRecord(session("second", 1));
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .during(NodeConfig.COMMIT_INTERVAL.multipliedBy(10))
-        .until(() -> batches().size() == 1);
+    time.assertHoldsFor(SETTLE_TIME, () -> batches().size() == 1);
     assertThat(cluster.node("a").status().queues())
         .contains(new NodeStatus.QueueStatus("intake http f1", 1, FeedIntake.MAX_KEYS, 0));
   }
@@ -91,7 +99,7 @@ class IngestTest {
   @Test
   void commitsBacklogWithoutWaitingForTheCommitInterval() throws Exception {
     cluster.commitInterval = Duration.ofDays(1);
-    ScriptedEndpoint pound = startLeaderAndGetPound();
+    ScriptedEndpoint pound = startSettledLeaderAndGetPound();
     pound.putRecord(session("first", 1));
     cluster.awaitSessionCountOnAll(1);
 
@@ -99,9 +107,7 @@ class IngestTest {
       pound.putRecord(session("k" + i, 1));
     }
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("b").table().count(Kind.HTTP) > 4 * EntryCodec.MAX_MUTATIONS);
+    time.awaitThat(() -> cluster.node("b").table().count(Kind.HTTP) > 4 * EntryCodec.MAX_MUTATIONS);
   }
 
   @Test
@@ -109,9 +115,7 @@ class IngestTest {
     ScriptedEndpoint pound = startLeaderAndGetPound();
     cluster.log.dropResponses("a", 3);
     pound.putRecord(session("k", 1));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("a").status().queues().get(0).depth() == 0);
+    time.awaitThat(() -> cluster.node("a").status().queues().get(0).depth() == 0);
     pound.putRecord(session("l", 1));
     cluster.awaitSessionCountOnAll(2);
     assertThat(batches()).extracting(Entry.Batch::sequence).containsExactly(1L, 1L, 1L, 1L, 2L);
@@ -135,34 +139,28 @@ class IngestTest {
     for (int i = 0; i < 5; i++) {
       pound.putRecord(session("k" + i, 1));
     }
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(cluster.node("a").status().queues())
-                    .anySatisfy(
-                        queue -> {
-                          // A resync offers the dropped records again, and each drop is counted.
-                          assertThat(queue.overflows()).isGreaterThanOrEqualTo(2);
-                          assertThat(queue)
-                              .isEqualTo(
-                                  new NodeStatus.QueueStatus(
-                                      "table http", 3, 3, queue.overflows()));
-                        }));
+    time.awaitAsserted(
+        () ->
+            assertThat(cluster.node("a").status().queues())
+                .anySatisfy(
+                    queue -> {
+                      // A resync offers the dropped records again, and each drop is counted.
+                      assertThat(queue.overflows()).isGreaterThanOrEqualTo(2);
+                      assertThat(queue)
+                          .isEqualTo(
+                              new NodeStatus.QueueStatus("table http", 3, 3, queue.overflows()));
+                    }));
     pound.putRecord(session("k0", 2));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> session("k0", 2).equals(cluster.node("b").table().get(session("k0", 0).key())));
+    time.awaitThat(
+        () -> session("k0", 2).equals(cluster.node("b").table().get(session("k0", 0).key())));
     cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.hasWarning("a", WarningCode.TABLE_FULL)).isTrue();
     // Once the record count falls below the limit, the leader requests a resync to recover the
     // dropped records.
     pound.deleteRecord(session("k1", 0).key());
     pound.deleteRecord(session("k2", 0).key());
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> pound.count("resync") > 0 && cluster.node("a").table().count(Kind.HTTP) == 3);
+    time.awaitThat(
+        () -> pound.count("resync") > 0 && cluster.node("a").table().count(Kind.HTTP) == 3);
   }
 
   @Test
@@ -171,7 +169,7 @@ class IngestTest {
     ScriptedEndpoint busy = startLeaderAndGetPound();
     cluster.log.holdProposals("a");
     busy.putRecord(session("first", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     for (int i = 0; i < 20_000; i++) {
       busy.putRecord(session("k" + i, i));
     }
@@ -193,8 +191,7 @@ class IngestTest {
 
   @Test
   void membersConvergeAfterRandomSessionChanges() throws Exception {
-    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
-    SplittableRandom random = new SplittableRandom(seed);
+    Random random = time.simulator().random();
     ScriptedEndpoint pound = startLeaderAndGetPound();
     for (int i = 0; i < 5_000; i++) {
       HttpSession session = session("k" + random.nextInt(300), i);
@@ -209,16 +206,17 @@ class IngestTest {
       if (random.nextInt(500) == 0) {
         cluster.log.loseProposals("a", random.nextInt(3));
       }
+      if (random.nextInt(20) == 0) {
+        time.runFor(Duration.ofMillis(random.nextInt(20)));
+      }
     }
-    await("-Dssyncd.seed=" + seed)
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(
-            () -> {
-              for (SyncNode node : cluster.nodes.values()) {
-                assertThat(node.table().records(scopeOfF1()))
-                    .containsExactlyInAnyOrderElementsOf(pound.localRecords.values());
-              }
-            });
+    time.awaitAsserted(
+        () -> {
+          for (SyncNode node : cluster.nodes.values()) {
+            assertThat(node.table().records(scopeOfF1()))
+                .containsExactlyInAnyOrderElementsOf(pound.localRecords.values());
+          }
+        });
     assertThat(cluster.nodes.values().stream().map(node -> node.table().digest()).distinct())
         .hasSize(1);
   }
@@ -232,16 +230,14 @@ class IngestTest {
     ScriptedEndpoint pound = startLeaderAndGetPound();
     cluster.log.holdProposals("a");
     pound.putRecord(session("first", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     pound.putRecord(session("before", 1));
     pound.intake.offer(new Mutation.ClearScope(scopeOfF1()));
     pound.putRecord(session("after", 1));
     cluster.log.releaseProposals("a");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.node("b").table().get(session("after", 0).key()) != null
-                    && cluster.node("b").table().count(Kind.HTTP) == 1);
+    time.awaitThat(
+        () ->
+            cluster.node("b").table().get(session("after", 0).key()) != null
+                && cluster.node("b").table().count(Kind.HTTP) == 1);
   }
 }

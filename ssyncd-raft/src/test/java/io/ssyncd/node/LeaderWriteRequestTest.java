@@ -1,9 +1,8 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;
@@ -11,22 +10,22 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how a leader serves the write request of a reloaded HAProxy, which is never repeated. */
-@Tag("node")
 class LeaderWriteRequestTest {
   private static final Feed HAPROXY = new Feed(Kind.HAPROXY, Feed.ALL_TABLES);
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
   private ScriptedEndpoint haproxy;
 
   @BeforeEach
   void startCluster() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(HAPROXY);
     cluster.order = List.of(Kind.HAPROXY);
     cluster.startAll();
@@ -43,7 +42,7 @@ class LeaderWriteRequestTest {
     CompletableFuture<Void> gate = new CompletableFuture<>();
     haproxy.gate = gate;
     startWrite.run();
-    await().atMost(AWAIT_TIMEOUT).until(() -> haproxy.writing.get() == 1);
+    time.awaitThat(() -> haproxy.writing.get() == 1);
     haproxy.reload();
     gate.complete(null);
   }
@@ -52,9 +51,7 @@ class LeaderWriteRequestTest {
   void requestDuringPromotionIsServedAfterIt() {
     reloadDuringWrite(() -> cluster.log.elect("a"));
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(() -> assertThat(haproxy.count("wrote")).isEqualTo(2));
+    time.awaitAsserted(() -> assertThat(haproxy.count("wrote")).isEqualTo(2));
   }
 
   @Test
@@ -63,7 +60,7 @@ class LeaderWriteRequestTest {
     haproxy.failures.set(1);
     reloadDuringWrite(haproxy::reload);
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> !haproxy.isUnwritten());
+    time.awaitThat(() -> !haproxy.isUnwritten());
     assertThat(haproxy.count("write")).isEqualTo(3);
   }
 
@@ -73,7 +70,7 @@ class LeaderWriteRequestTest {
     haproxy.failures.set(1);
     haproxy.reload();
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus().failures() == 1);
+    time.awaitThat(() -> sinkStatus().failures() == 1);
     assertThat(sinkStatus().state()).isEqualTo("VERIFIED");
     assertThat(cluster.hasWarning("a", WarningCode.SINK_FAILED)).isFalse();
   }

@@ -1,9 +1,8 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -21,14 +20,13 @@ import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that xt_recent entries keep their age when replicated between hosts whose clocks differ.
  */
-@Tag("node")
 class LeadersClockTest {
   private static final long AHEAD_MS = 30_000;
 
@@ -38,13 +36,14 @@ class LeadersClockTest {
   private static final int ENTRIES = 1_200;
   private static final Feed CUSTOM_FEED = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
   private final AtomicInteger probes = new AtomicInteger(20_000);
 
   @BeforeEach
   void startCluster() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(Feed.RECENT, CUSTOM_FEED);
     cluster.materialise =
         new NodeConfig.Materialise(
@@ -62,13 +61,11 @@ class LeadersClockTest {
    */
   private void awaitClockOffsetApplied(
       String leader, long aheadMs, long seenMs, List<String> others) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> {
-              recent(leader).putRecord(entry(probes.incrementAndGet(), seenMs + aheadMs));
-              return others.stream().allMatch(name -> hasEntryLastSeenAt(name, seenMs));
-            });
+    time.awaitThat(
+        () -> {
+          recent(leader).putRecord(entry(probes.incrementAndGet(), seenMs + aheadMs));
+          return others.stream().allMatch(name -> hasEntryLastSeenAt(name, seenMs));
+        });
   }
 
   private boolean hasEntryLastSeenAt(String name, long seenMs) {
@@ -97,7 +94,7 @@ class LeadersClockTest {
 
   private void awaitEntryInKernel(String name, RecentEntry entry) {
     if (kernelLastSeenMs(name, entry) == 0) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> kernelLastSeenMs(name, entry) != 0);
+      time.awaitThat(() -> kernelLastSeenMs(name, entry) != 0);
     }
   }
 
@@ -139,15 +136,13 @@ class LeadersClockTest {
         .endpoint("a", CUSTOM_FEED)
         .putRecord(new OpaqueRecord(key, SEEN_MS + AHEAD_MS, Bytes.utf8("v")));
     recent("a").putRecord(entry(1, SEEN_MS + AHEAD_MS));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").table().get(key) != null);
+    time.awaitThat(() -> cluster.node("b").table().get(key) != null);
     awaitEntryInKernel("b", entry(1, 0));
 
     cluster.electAndAwaitIngest("b");
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("b").table().get(key).usedMs() == SEEN_MS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("b", CUSTOM_FEED).ingesting());
+    time.awaitThat(() -> cluster.node("b").table().get(key).usedMs() == SEEN_MS);
+    time.awaitThat(() -> cluster.endpoint("b", CUSTOM_FEED).ingesting());
     assertThat(cluster.node("b").table().get(key).usedMs()).isEqualTo(SEEN_MS);
     assertThat(replicatedLastSeenMs("b", entry(1, 0))).isEqualTo(SEEN_MS);
   }
@@ -157,10 +152,8 @@ class LeadersClockTest {
     addEntriesOnLeaderAndAwaitSync();
     cluster.electAndAwaitIngest("b");
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> replicatedLastSeenMs(name, entry(7, 0)) == SEEN_MS);
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(() -> replicatedLastSeenMs(name, entry(ENTRIES - 1, 0)) == SEEN_MS);
+      time.awaitThat(() -> replicatedLastSeenMs(name, entry(7, 0)) == SEEN_MS);
+      time.awaitThat(() -> replicatedLastSeenMs(name, entry(ENTRIES - 1, 0)) == SEEN_MS);
     }
     assertThat(kernelLastSeenMs("b", entry(7, 0))).isEqualTo(SEEN_MS);
 

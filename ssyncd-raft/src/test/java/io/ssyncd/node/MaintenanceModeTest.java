@@ -1,32 +1,25 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogUnavailableException;
 import java.util.concurrent.ExecutionException;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests that a member in maintenance mode keeps replicating but never serves, whatever happens to
  * the other members.
  */
-@Tag("node")
 class MaintenanceModeTest extends PromotionFixture {
   /** Puts the member into maintenance mode and waits until all members report it. */
   private void enterMaintenance(String name) throws Exception {
     cluster.node(name).takeOutOfService(true);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.nodes.keySet().stream()
-                    .allMatch(
-                        each -> hasMaintenanceWarning(each, name + " is in maintenance mode")));
+    time.awaitThat(
+        () ->
+            cluster.nodes.keySet().stream()
+                .allMatch(each -> hasMaintenanceWarning(each, name + " is in maintenance mode")));
   }
 
   private boolean hasMaintenanceWarning(String name, String text) {
@@ -36,7 +29,7 @@ class MaintenanceModeTest extends PromotionFixture {
   }
 
   private void awaitHandoverFrom(String name) {
-    await().atMost(AWAIT_TIMEOUT).until(() -> !name.equals(cluster.log.leader()));
+    time.awaitThat(() -> !name.equals(cluster.log.leader()));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
     cluster.awaitState(name, NodeState.FOLLOWER);
   }
@@ -46,12 +39,12 @@ class MaintenanceModeTest extends PromotionFixture {
     startWithSessionsOnLeaderA(1);
     enterMaintenance("a");
     awaitHandoverFrom("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-254"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("-254"));
     assertThat(cluster.node("a").status().address().trackWhy()).contains("maintenance");
 
     cluster.log.elect("a");
     awaitHandoverFrom("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.node("a").table().ingester()));
+    time.awaitThat(() -> !"a".equals(cluster.node("a").table().ingester()));
     assertThat(cluster.log.transfers()).isNotEmpty().doesNotContain("a");
 
     cluster.farmEndpoint(cluster.log.leader()).putRecord(session("later", 5_000));
@@ -65,11 +58,11 @@ class MaintenanceModeTest extends PromotionFixture {
     enterMaintenance("b");
     for (String queriedMember : new String[] {"a", "b"}) {
       assertThatExceptionOfType(ExecutionException.class)
-          .isThrownBy(() -> cluster.node(queriedMember).transfer("b").get())
+          .isThrownBy(() -> time.await(cluster.node(queriedMember).transfer("b")))
           .withCauseInstanceOf(LogUnavailableException.class)
           .withMessageContaining("ssyncdctl maintenance off");
     }
-    cluster.node("a").transfer(null).get();
+    time.await(cluster.node("a").transfer(null));
     assertThat(cluster.log.leader()).isEqualTo("c");
   }
 
@@ -86,17 +79,13 @@ class MaintenanceModeTest extends PromotionFixture {
     enterMaintenance("a");
     enterMaintenance("c");
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> hasMaintenanceWarning("b", "No member serves"));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> hasMaintenanceWarning("a", "b is in maintenance mode. It is the leader"));
+    time.awaitThat(() -> hasMaintenanceWarning("b", "No member serves"));
+    time.awaitThat(() -> hasMaintenanceWarning("a", "b is in maintenance mode. It is the leader"));
     assertThat(cluster.node("b").status().state()).isEqualTo(NodeState.ELECTED);
 
     cluster.node("b").takeOutOfService(false);
     cluster.awaitState("b", NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> !hasMaintenanceWarning("a", "b is in maintenance mode"));
+    time.awaitThat(() -> cluster.readTrackValue("b").equals("100"));
+    time.awaitThat(() -> !hasMaintenanceWarning("a", "b is in maintenance mode"));
   }
 }

@@ -1,33 +1,33 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import io.ssyncd.node.members.MemberStatusCodec;
+import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that a leader whose Pound sends no session events hands over to a member whose Pound does.
  */
-@Tag("node")
 class MissingSessionEventsTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
@@ -37,7 +37,7 @@ class MissingSessionEventsTest {
   }
 
   private void start(String... names) throws Exception {
-    cluster = new TestCluster(directory, names);
+    cluster = new TestCluster(time, directory, names);
     cluster.startAll();
   }
 
@@ -48,13 +48,13 @@ class MissingSessionEventsTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
+    time.awaitThat(() -> !"a".equals(cluster.log.leader()));
     String successor = cluster.log.leader();
     cluster.awaitState(successor, NodeState.INGESTING);
     cluster.awaitState("a", NodeState.FOLLOWER);
     cluster.farmEndpoint(successor).putRecord(session("l", 1));
     cluster.awaitSessionCountOnAll(2);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     assertThat(cluster.log.transfers()).containsExactly(successor);
   }
 
@@ -78,9 +78,10 @@ class MissingSessionEventsTest {
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
     cluster.farmEndpoint("b").sendsNoEvents = false;
@@ -94,33 +95,31 @@ class MissingSessionEventsTest {
     cluster.electAndAwaitIngest("a");
     cluster.log.refuseTransfers(true);
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 2);
+    time.awaitThat(() -> cluster.log.transfers().size() >= 2);
     assertThat(cluster.hasWarning("a", WarningCode.DEAF_LEADS)).isTrue();
     cluster.log.refuseTransfers(false);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
+    time.awaitThat(() -> !"a".equals(cluster.log.leader()));
   }
 
   @Test
   void handsOverOnlyToMemberWithFewerFailingFarms() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(F1, F2);
     cluster.startAll();
     cluster.endpoint("b", F2).sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
     cluster.endpoint("c", F2).unreachable = true;
     for (String standby : List.of("b", "c")) {
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(
-              () -> secondFarmAsSeenByA(standby),
-              farm ->
-                  farm != null && farm.isProblem() && farm.state() == Readiness.State.NOT_READY);
+      time.awaitValue(
+          () -> secondFarmAsSeenByA(standby),
+          farm -> farm != null && farm.isProblem() && farm.state() == Readiness.State.NOT_READY);
     }
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.endpoint("a", F2).unreachable = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> !"a".equals(cluster.log.leader()));
+    time.awaitThat(() -> !"a".equals(cluster.log.leader()));
   }
 
   private Readiness secondFarmAsSeenByA(String name) {
@@ -136,14 +135,15 @@ class MissingSessionEventsTest {
   @Test
   void doesNotHandOverIfVipCannotBeMoved() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.vip = List.of(vip);
     cluster.usesTrackFile = false;
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.addresses.get("b").add(vip);
     cluster.awaitState("b", NodeState.INGESTING);
@@ -152,15 +152,15 @@ class MissingSessionEventsTest {
   @Test
   void leadershipDoesNotReturnToVipHolderWhosePoundSendsNoEvents() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
-    cluster = new TestCluster(directory, "a", "b");
+    cluster = new TestCluster(time, directory, "a", "b");
     cluster.vip = List.of(vip);
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").sendsNoEvents = true;
     cluster.awaitState("b", NodeState.VERIFIED);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.VIP_ELSEWHERE));
+    time.awaitThat(() -> cluster.readTrackValue("b").equals("100"));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.VIP_ELSEWHERE));
     assertThat(cluster.log.transfers()).containsExactly("b");
     cluster.farmEndpoint("a").sendsNoEvents = false;
     cluster.awaitState("a", NodeState.INGESTING);
@@ -173,7 +173,7 @@ class MissingSessionEventsTest {
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
-    cluster.node("a").transfer(null).get();
+    time.await(cluster.node("a").transfer(null));
     assertThat(cluster.log.leader()).isEqualTo("c");
   }
 
@@ -188,7 +188,7 @@ class MissingSessionEventsTest {
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.AWAY));
     assertThatExceptionOfType(ExecutionException.class)
-        .isThrownBy(() -> cluster.node("a").transfer(null).get())
+        .isThrownBy(() -> time.await(cluster.node("a").transfer(null)))
         .withCauseInstanceOf(LogUnavailableException.class)
         .withMessageMatching(".*\\bb .*http f1: .*not reachable.*");
     assertThat(cluster.log.transfers()).isEmpty();
@@ -197,13 +197,13 @@ class MissingSessionEventsTest {
   /** Many installations start a standby's Pound only after the standby becomes the leader. */
   @Test
   void stoppedPoundDoesNotBlockHandoverIfVipIsUnmanaged() throws Exception {
-    cluster = new TestCluster(directory, "a", "b");
+    cluster = new TestCluster(time, directory, "a", "b");
     cluster.usesTrackFile = false;
     cluster.hosts.get("b").prepare(F1).unreachable = true;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.AWAY));
-    cluster.node("a").transfer(null).get();
+    time.await(cluster.node("a").transfer(null));
     assertThat(cluster.log.leader()).isEqualTo("b");
   }
 
@@ -217,12 +217,12 @@ class MissingSessionEventsTest {
     cluster.farmEndpoint("c").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
     awaitPublishedHealth("c", health -> health.problems().containsValue(FarmProblemType.DEAF));
-    await().atMost(AWAIT_TIMEOUT).until(() -> rankedWorstFirst("c", "b").equals(List.of("c", "b")));
+    time.awaitThat(() -> rankedWorstFirst("c", "b").equals(List.of("c", "b")));
     cluster.farmEndpoint("c").sendsNoEvents = false;
     awaitPublishedHealth("c", health -> !health.problems().containsValue(FarmProblemType.DEAF));
     cluster.log.isolate("b");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));
+    time.awaitThat(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));
   }
 
   /** Sorts the named members by leader a's successor preference, least preferred first. */
@@ -238,15 +238,13 @@ class MissingSessionEventsTest {
    * Waits until the farm health in the member's published status message satisfies the predicate.
    */
   private void awaitPublishedHealth(String member, Predicate<FarmHealth> condition) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.logs.get("a").members().stream()
-                    .filter(known -> known.name().equals(member))
-                    .map(known -> MemberStatusCodec.decode(known.notice()))
-                    .anyMatch(
-                        statusMessage ->
-                            statusMessage != null && condition.test(statusMessage.health())));
+    time.awaitThat(
+        () ->
+            cluster.logs.get("a").members().stream()
+                .filter(known -> known.name().equals(member))
+                .map(known -> MemberStatusCodec.decode(known.notice()))
+                .anyMatch(
+                    statusMessage ->
+                        statusMessage != null && condition.test(statusMessage.health())));
   }
 }

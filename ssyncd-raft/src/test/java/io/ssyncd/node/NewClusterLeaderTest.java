@@ -1,26 +1,26 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the first start of a cluster in which one balancer is already serving clients. */
-@Tag("node")
 class NewClusterLeaderTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
   private InetAddress vip;
@@ -28,7 +28,7 @@ class NewClusterLeaderTest {
   @BeforeEach
   void createCluster() throws Exception {
     vip = InetAddress.getByName("10.99.0.1");
-    cluster = new TestCluster(directory, "a", "b", "w");
+    cluster = new TestCluster(time, directory, "a", "b", "w");
     cluster.vip = List.of(vip);
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.deadline = Duration.ofMillis(300);
@@ -42,7 +42,7 @@ class NewClusterLeaderTest {
   }
 
   private void awaitTrack(String name, String value) {
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue(name).equals(value));
+    time.awaitThat(() -> cluster.readTrackValue(name).equals(value));
   }
 
   private String trackReason(String name) {
@@ -58,9 +58,7 @@ class NewClusterLeaderTest {
     assertThat(cluster.readTrackValue("a")).as("before there is a majority").isEqualTo("50");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> trackReason("b").contains("must become leader first"));
+    time.awaitThat(() -> trackReason("b").contains("must become leader first"));
     assertThat(cluster.readTrackValue("b")).isIn("-254", "0");
   }
 
@@ -73,17 +71,12 @@ class NewClusterLeaderTest {
     cluster.startAll();
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.VERIFIED);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> trackReason("b").contains("must become leader first"));
-    // Two seconds is long enough for a member to detect and publish that its Pound is unreachable.
-    await()
-        .during(Duration.ofSeconds(2))
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.readTrackValue("a").equals("50")
-                    && !cluster.readTrackValue("b").equals("100"));
+    time.awaitThat(() -> trackReason("b").contains("must become leader first"));
+    // This is long enough for a member to detect and publish that its Pound is unreachable.
+    time.assertHoldsFor(
+        SETTLE_TIME,
+        () ->
+            cluster.readTrackValue("a").equals("50") && !cluster.readTrackValue("b").equals("100"));
   }
 
   @Test
@@ -94,15 +87,12 @@ class NewClusterLeaderTest {
     cluster.farmEndpoint("a").putRecord(session("old client", 1));
 
     cluster.log.elect("b");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .pollInterval(Duration.ofMillis(2))
-        .until(
-            () -> {
-              assertThat(cluster.readTrackValue("b")).isNotEqualTo("100");
-              assertThat(cluster.readTrackValue("a")).isIn("50", "100");
-              return cluster.node("a").status().state() == NodeState.INGESTING;
-            });
+    time.awaitThat(
+        () -> {
+          assertThat(cluster.readTrackValue("b")).isNotEqualTo("100");
+          assertThat(cluster.readTrackValue("a")).isIn("50", "100");
+          return cluster.node("a").status().state() == NodeState.INGESTING;
+        });
     cluster.awaitSessionCountOnAll(1);
     awaitTrack("a", "100");
     assertThat(cluster.log.transfers()).containsOnly("a");
@@ -144,7 +134,7 @@ class NewClusterLeaderTest {
       cluster.log.isolate("a");
     }
     cluster.log.isolate("w");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("b").status().quorum());
+    time.awaitThat(() -> !cluster.node("b").status().quorum());
     awaitTrack("b", "0");
     assertThat(trackReason("b")).contains("still empty, and ");
   }
@@ -171,7 +161,7 @@ class NewClusterLeaderTest {
     awaitTrack("b", "100");
     assertThat(trackReason("b")).contains("promotion.vip");
     cluster.farmEndpoint("b").putRecord(session("k", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> trackReason("b").endsWith("finished its promotion"));
+    time.awaitThat(() -> trackReason("b").endsWith("finished its promotion"));
   }
 
   /** During the network partition, two hosts hold the VIP. */
@@ -181,13 +171,11 @@ class NewClusterLeaderTest {
     cluster.log.refuseTransfers(true);
     cluster.startAll();
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
+    time.awaitThat(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
 
     cluster.log.isolate("a");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("a").status().address().trackWhy().contains("no quorum"));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.node("a").status().address().trackWhy().contains("no quorum"));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.farmEndpoint("a").putRecord(session("alone", 1));
     cluster.addresses.get("b").add(vip);
     cluster.awaitState("b", NodeState.INGESTING);
@@ -210,7 +198,7 @@ class NewClusterLeaderTest {
     cluster.log.elect(firstElected);
     cluster.awaitState("a", NodeState.INGESTING);
 
-    cluster.node("b").transfer("b").get();
+    time.await(cluster.node("b").transfer("b"));
 
     cluster.awaitSessionCountOnAll(1);
     assertStaysLeader("b");
@@ -221,10 +209,9 @@ class NewClusterLeaderTest {
     cluster.startAll();
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
-    await()
-        .during(Duration.ofSeconds(1))
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("b").status().members().get(0).state() == NodeState.INGESTING);
+    time.assertHoldsFor(
+        SETTLE_TIME,
+        () -> cluster.node("b").status().members().get(0).state() == NodeState.INGESTING);
 
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(vip);
@@ -233,14 +220,11 @@ class NewClusterLeaderTest {
   }
 
   /**
-   * Asserts that the member stays leader for two seconds. A competing member would claim leadership
-   * within two election timeouts.
+   * Asserts that the member stays leader. A competing member would claim leadership within two
+   * election timeouts.
    */
   private void assertStaysLeader(String name) {
-    await()
-        .during(Duration.ofSeconds(2))
-        .atMost(Duration.ofSeconds(10))
-        .until(() -> name.equals(cluster.node(name).status().leader()));
+    time.assertHoldsFor(SETTLE_TIME, () -> name.equals(cluster.node(name).status().leader()));
     awaitTrack(name, "100");
   }
 
@@ -257,7 +241,7 @@ class NewClusterLeaderTest {
     cluster.stop("a");
     cluster.start("a");
     cluster.awaitSessionCount("a", 1);
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
+    time.awaitThat(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     awaitTrack("a", "-254");
     assertThat(cluster.readTrackValue("b")).isEqualTo("100");
   }

@@ -1,35 +1,34 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.base.DataDirectory;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("node")
 class NodeCloseTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
   }
 
   @AfterEach
@@ -68,7 +67,7 @@ class NodeCloseTest {
     cluster.hosts.get("a").prepare(F1).gate = new CompletableFuture<>();
     cluster.startAll();
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("write") == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("a").count("write") == 1);
     cluster.stop("a");
     assertClosed("a");
     assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "interrupted", "close");
@@ -85,9 +84,7 @@ class NodeCloseTest {
     cluster.stop("a");
     assertClosed("a");
     // Both followers are ready, so either can be the successor.
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(cluster.log::leader, name -> "b".equals(name) || "c".equals(name));
+    time.awaitValue(cluster.log::leader, name -> "b".equals(name) || "c".equals(name));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
     cluster.awaitSessionCountOnAll(100);
   }
@@ -109,7 +106,7 @@ class NodeCloseTest {
     var unanswered = cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, null));
     cluster.stop("a");
     assertThatExceptionOfType(ExecutionException.class)
-        .isThrownBy(() -> unanswered.get(AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+        .isThrownBy(() -> time.await(unanswered))
         .withCauseInstanceOf(LogUnavailableException.class);
   }
 
@@ -120,15 +117,14 @@ class NodeCloseTest {
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     CompletableFuture<Void> slow = new CompletableFuture<>();
     pound.closeGate = slow;
-    cluster.node("a").execute(new Entry.Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("closing") == 1);
+    time.await(cluster.node("a").execute(new Entry.Operation.StopFeed(F1)));
+    time.awaitThat(() -> pound.count("closing") == 1);
     SyncNode node = cluster.node("a");
-    Thread closing = new Thread(node::close);
-    closing.start();
-    await().during(java.time.Duration.ofMillis(300)).atMost(AWAIT_TIMEOUT).until(closing::isAlive);
+    CompletableFuture<Void> closed =
+        CompletableFuture.runAsync(node::close, time.runtime().newLoop("stop"));
+    time.assertHoldsFor(Duration.ofMillis(300), () -> !closed.isDone());
     slow.complete(null);
-    closing.join(AWAIT_TIMEOUT.toMillis());
-    assertThat(closing.isAlive()).isFalse();
+    time.await(closed);
     assertThat(pound.events).endsWith("close");
   }
 
@@ -156,7 +152,7 @@ class NodeCloseTest {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.logs.get("a").halt("the disk is full");
-    assertThat(cluster.node("a").halted().get(10, TimeUnit.SECONDS)).isEqualTo("the disk is full");
+    assertThat(time.await(cluster.node("a").halted())).isEqualTo("the disk is full");
     cluster.awaitState("a", NodeState.FOLLOWER);
     assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
     assertThat(cluster.hasWarning("a", WarningCode.HALTED)).isTrue();

@@ -1,16 +1,15 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.WriteReport.Result;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -23,23 +22,22 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests operator commands: manual writes, starting and stopping feeds, and clearing records. */
-@Tag("node")
 class NodeOperatorCommandsTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
   }
 
@@ -61,7 +59,7 @@ class NodeOperatorCommandsTest {
   }
 
   private WriteReport write(String node, WriteRequest request) throws Exception {
-    return cluster.node(node).write(request).get(20, TimeUnit.SECONDS);
+    return time.await(cluster.node(node).write(request));
   }
 
   @Test
@@ -132,7 +130,7 @@ class NodeOperatorCommandsTest {
   void manualRestoreWithoutQuorumRequiresOptIn() throws Exception {
     startLeaderWithTwoSessions();
     WriteRequest dryRun = new WriteRequest(Set.of(Kind.HTTP), null, true, true, false);
-    await().atMost(AWAIT_TIMEOUT).until(() -> write("b", dryRun).stateAgeMs() < 60_000);
+    time.awaitThat(() -> write("b", dryRun).stateAgeMs() < 60_000);
     cluster.log.isolate("b");
     WriteReport report = write("b", Set.of(Kind.HTTP), null);
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
@@ -146,9 +144,9 @@ class NodeOperatorCommandsTest {
     WriteReport all =
         write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
     assertThat(all.result()).isEqualTo(Result.OK);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("50"));
+    time.awaitThat(() -> cluster.readTrackValue("b").equals("50"));
     cluster.log.heal("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("0"));
+    time.awaitThat(() -> cluster.readTrackValue("b").equals("0"));
   }
 
   /**
@@ -160,19 +158,17 @@ class NodeOperatorCommandsTest {
     cluster.deadline = Duration.ofMillis(300);
     startLeaderWithTwoSessions();
     cluster.log.isolate("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("b").status().quorum());
+    time.awaitThat(() -> !cluster.node("b").status().quorum());
     for (Scope part : new Scope[] {null, Scope.farm("f1")}) {
       WriteRequest http = new WriteRequest(Set.of(Kind.HTTP), part, false, true, false);
       assertThat(write("b", http).result()).isEqualTo(Result.OK);
     }
     // The track file reason mentions the deadline only while some replicated records are still
     // unwritten.
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> cluster.node("b").status().address().trackWhy().contains("promotion.deadline"));
+    time.awaitThat(
+        () -> cluster.node("b").status().address().trackWhy().contains("promotion.deadline"));
     write("b", new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("50"));
+    time.awaitThat(() -> cluster.readTrackValue("b").equals("50"));
   }
 
   /**
@@ -181,7 +177,7 @@ class NodeOperatorCommandsTest {
   @Test
   void manualRestoreFailsIfMemberHasNeitherLeaderNorSnapshot() throws Exception {
     cluster.start("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("a").status().feeds().isEmpty());
+    time.awaitThat(() -> !cluster.node("a").status().feeds().isEmpty());
     WriteRequest all = new WriteRequest(EnumSet.allOf(Kind.class), null, false, true, false);
 
     WriteReport report = write("a", all);
@@ -216,13 +212,13 @@ class NodeOperatorCommandsTest {
     cluster.farmEndpoint("a").localRecords.clear();
     CompletableFuture<WriteReport> written =
         cluster.node("a").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, true));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
 
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
     gate.complete(null);
 
-    WriteReport report = written.get(20, TimeUnit.SECONDS);
+    WriteReport report = time.await(written);
     assertThat(report.result()).isEqualTo(Result.UNAVAILABLE);
     assertThat(report.errors()).singleElement().asString().contains("http f1: stopped after 1");
     assertThat(report.notes()).singleElement().asString().contains("new leader epoch");
@@ -239,12 +235,12 @@ class NodeOperatorCommandsTest {
     cluster.farmEndpoint("b").gate = gate;
     CompletableFuture<WriteReport> first =
         cluster.node("b").write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, false));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("write") == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").count("write") == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.WRITING);
     gate.complete(null);
     cluster.awaitState("b", NodeState.INGESTING);
-    assertThat(first.get().result()).isEqualTo(Result.OK);
+    assertThat(time.await(first).result()).isEqualTo(Result.OK);
     assertThat(cluster.farmEndpoint("b").events)
         .containsExactly("write", "wrote", "write", "wrote", "start");
   }
@@ -252,11 +248,11 @@ class NodeOperatorCommandsTest {
   @Test
   void onlyLeaderReadsSessionsFromNewlyStartedFarm() throws Exception {
     startLeaderWithTwoSessions();
-    cluster.node("b").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
+    time.await(cluster.node("b").execute(new Operation.StartFeed(F2)));
     for (String name : List.of("a", "b", "c")) {
       assertThat(cluster.endpoint(name, F2)).isNotNull();
     }
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("a", F2).ingesting());
+    time.awaitThat(() -> cluster.endpoint("a", F2).ingesting());
     assertThat(cluster.endpoint("a", F2).events).containsExactly("write", "wrote", "start");
     assertThat(cluster.endpoint("b", F2).ingesting()).isFalse();
     cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
@@ -264,9 +260,9 @@ class NodeOperatorCommandsTest {
     // The next leader also ingests the newly started farm.
     cluster.electAndAwaitIngest("c");
     assertThat(cluster.endpoint("c", F2).localRecords).hasSize(1);
-    cluster.node("b").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
+    time.await(cluster.node("b").execute(new Operation.StopFeed(F2)));
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint(name, F2).count("close") == 1);
+      time.awaitThat(() -> cluster.endpoint(name, F2).count("close") == 1);
     }
     cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.node("c").status().state()).isEqualTo(NodeState.INGESTING);
@@ -276,21 +272,21 @@ class NodeOperatorCommandsTest {
   void restartedFeedCatchesUpOnPurges() throws Exception {
     startLeaderWithTwoSessions();
     ScriptedEndpoint stopped = cluster.farmEndpoint("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> stopped.forgotDeleted);
-    cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> stopped.count("close") == 1);
+    time.awaitThat(() -> stopped.forgotDeleted);
+    time.await(cluster.node("a").execute(new Operation.StopFeed(F1)));
+    time.awaitThat(() -> stopped.count("close") == 1);
 
-    cluster.node("a").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
+    time.await(cluster.node("a").execute(new Operation.StartFeed(F1)));
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("close") == 0);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").forgotDeleted);
+    time.awaitThat(() -> cluster.farmEndpoint("b").count("close") == 0);
+    time.awaitThat(() -> cluster.farmEndpoint("b").forgotDeleted);
   }
 
   @Test
   void farmReplicationStaysStoppedAfterRestart() throws Exception {
     startLeaderWithTwoSessions();
-    cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("close") == 1);
+    time.await(cluster.node("a").execute(new Operation.StopFeed(F1)));
+    time.awaitThat(() -> cluster.farmEndpoint("a").count("close") == 1);
     NodeStatus.FeedStatus shown =
         cluster.node("a").status().feeds().stream()
             .filter(feed -> feed.feed().equals(F1))
@@ -300,14 +296,11 @@ class NodeOperatorCommandsTest {
     cluster.stop("c");
     cluster.start("c");
     cluster.awaitSessionCount("c", 2);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.hosts.get("c").count(F1) == 1
-                    || cluster.farmEndpoint("c").count("close") == 1);
-    cluster.node("b").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").ingesting());
+    time.awaitThat(
+        () ->
+            cluster.hosts.get("c").count(F1) == 1 || cluster.farmEndpoint("c").count("close") == 1);
+    time.await(cluster.node("b").execute(new Operation.StartFeed(F1)));
+    time.awaitThat(() -> cluster.farmEndpoint("a").ingesting());
     assertThat(cluster.hosts.get("a").count(F1)).isEqualTo(2);
   }
 
@@ -317,27 +310,24 @@ class NodeOperatorCommandsTest {
     for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
       host.prepare(F2).unreachable = true;
     }
-    cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    time.await(cluster.node("a").execute(new Operation.StartFeed(F2)));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
-    cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    time.await(cluster.node("a").execute(new Operation.StopFeed(F2)));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
   }
 
   @Test
   void failureToOpenOneFarmDoesNotStopOtherFarms() throws Exception {
     cluster.hosts.get("a").refused = F2;
     startLeaderWithTwoSessions();
-    cluster.node("a").execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
+    time.await(cluster.node("a").execute(new Operation.StartFeed(F2)));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
     // Farm f1 is ingested either by member a or by a healthier member that has taken over.
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.hosts.keySet().stream().anyMatch(n -> cluster.farmEndpoint(n).ingesting()));
+    time.awaitThat(
+        () -> cluster.hosts.keySet().stream().anyMatch(n -> cluster.farmEndpoint(n).ingesting()));
     assertThat(cluster.endpoint("b", F2)).isNotNull();
   }
 
@@ -346,7 +336,7 @@ class NodeOperatorCommandsTest {
     startLeaderWithTwoSessions();
     cluster.log.loseProposals("b", 2);
     cluster.log.dropResponses("b", 2);
-    cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)).get(10, TimeUnit.SECONDS);
+    time.await(cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)));
     assertThat(cluster.node("b").table().count(Kind.HTTP)).isZero();
     cluster.awaitSessionCountOnAll(0);
   }
@@ -357,11 +347,10 @@ class NodeOperatorCommandsTest {
     SyncNode b = cluster.node("b");
     cluster.stop("b");
     assertThatExceptionOfType(ExecutionException.class)
-        .isThrownBy(() -> b.execute(new Operation.StartFeed(F2)).get(10, TimeUnit.SECONDS))
+        .isThrownBy(() -> time.await(b.execute(new Operation.StartFeed(F2))))
         .withCauseInstanceOf(LogUnavailableException.class);
     assertThat(
-            b.write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, false))
-                .get(10, TimeUnit.SECONDS)
+            time.await(b.write(new WriteRequest(Set.of(Kind.HTTP), null, false, false, false)))
                 .result())
         .isEqualTo(Result.UNAVAILABLE);
   }
@@ -375,8 +364,8 @@ class NodeOperatorCommandsTest {
 
     cluster.awaitSessionCountOnAll(0);
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint(name).count("clear") == 1);
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint(name).localRecords.isEmpty());
+      time.awaitThat(() -> cluster.farmEndpoint(name).count("clear") == 1);
+      time.awaitThat(() -> cluster.farmEndpoint(name).localRecords.isEmpty());
       assertThat(cluster.endpoint(name, Feed.RECENT).count("clear")).isZero();
     }
   }
@@ -385,19 +374,17 @@ class NodeOperatorCommandsTest {
   void restartedMemberDoesNotClearItsPoundAgain() throws Exception {
     startLeaderWithTwoSessions();
     clear("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("c").count("clear") == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("c").count("clear") == 1);
     cluster.stop("c");
     cluster.farmEndpoint("a").putRecord(session("m", 3));
     cluster.start("c");
     cluster.awaitSessionCountOnAll(1);
     ScriptedEndpoint again = cluster.farmEndpoint("c");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> write("c", Set.of(Kind.HTTP), null).result() == Result.OK);
+    time.awaitThat(() -> write("c", Set.of(Kind.HTTP), null).result() == Result.OK);
     assertThat(again.count("clear")).isZero();
     assertThat(again.localRecords).hasSize(1);
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> clear("c").size() == 1);
+    time.awaitThat(() -> clear("c").size() == 1);
     assertThat(again.localRecords).isEmpty();
   }
 
@@ -413,7 +400,7 @@ class NodeOperatorCommandsTest {
     assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 
     // A successful clear of the xt_recent tables must not remove the warning about the Pound farm.
-    cluster.node("b").clear(Kind.RECENT, null).get(20, TimeUnit.SECONDS);
+    time.await(cluster.node("b").clear(Kind.RECENT, null));
     assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
 
     cluster.farmEndpoint("b").unreachable = false;
@@ -425,29 +412,26 @@ class NodeOperatorCommandsTest {
   void rejectsStopAndClearOfUnknownFarm() throws Exception {
     startLeaderWithTwoSessions();
     Feed typo = Feed.farm("f11");
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("b")::hasCaughtUpWithLogSinceStartup);
+    time.awaitThat(cluster.node("b")::hasCaughtUpWithLogSinceStartup);
 
     assertThatExceptionOfType(ExecutionException.class)
-        .isThrownBy(() -> cluster.node("b").execute(new Operation.StopFeed(typo)).get())
+        .isThrownBy(() -> time.await(cluster.node("b").execute(new Operation.StopFeed(typo))))
         .withCauseInstanceOf(UnknownFarmException.class)
         .withMessageContaining("f11");
     assertThatExceptionOfType(ExecutionException.class)
-        .isThrownBy(() -> cluster.node("b").clear(Kind.HTTP, Scope.farm("f11")).get())
+        .isThrownBy(() -> time.await(cluster.node("b").clear(Kind.HTTP, Scope.farm("f11"))))
         .withCauseInstanceOf(UnknownFarmException.class)
         .withMessageContaining("f1");
     assertThat(cluster.node("b").table().stoppedFeeds()).isEmpty();
 
-    cluster.node("b").execute(new Operation.StartFeed(typo)).get(10, TimeUnit.SECONDS);
-    cluster.node("c").execute(new Operation.StopFeed(typo)).get(10, TimeUnit.SECONDS);
-    cluster.node("a").execute(new Operation.StopFeed(typo)).get(10, TimeUnit.SECONDS);
+    time.await(cluster.node("b").execute(new Operation.StartFeed(typo)));
+    time.await(cluster.node("c").execute(new Operation.StopFeed(typo)));
+    time.await(cluster.node("a").execute(new Operation.StopFeed(typo)));
   }
 
   private Map<Scope, Integer> clear(String node) throws Exception {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.nodes.values().stream().allMatch(SyncNode::hasCaughtUpWithLogSinceStartup));
-    return cluster.node(node).clear(Kind.HTTP, Scope.farm("f1")).get(20, TimeUnit.SECONDS);
+    time.awaitThat(
+        () -> cluster.nodes.values().stream().allMatch(SyncNode::hasCaughtUpWithLogSinceStartup));
+    return time.await(cluster.node(node).clear(Kind.HTTP, Scope.farm("f1")));
   }
 }

@@ -1,21 +1,17 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests configuration changes that are applied to a running member. */
-@Tag("node")
 class NodeReconfigurationTest extends PromotionFixture {
   private void reloadConfig(String name, boolean reopenFarmF1) {
     SyncNode node = cluster.node(name);
@@ -27,8 +23,8 @@ class NodeReconfigurationTest extends PromotionFixture {
     startWithSessionsOnLeaderA(3);
     cluster.feeds = List.of(F1, F2);
     reloadConfig("a", true);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hosts.get("a").count(F1) == 2);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").localRecords.size() == 3);
+    time.awaitThat(() -> cluster.hosts.get("a").count(F1) == 2);
+    time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 3);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.node("a").wantedFeeds()).containsExactly(F1, F2);
 
@@ -38,12 +34,10 @@ class NodeReconfigurationTest extends PromotionFixture {
 
     cluster.feeds = List.of(F2);
     reloadConfig("a", false);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.node("a").status().feeds().stream()
-                    .noneMatch(status -> status.feed().equals(F1)));
+    time.awaitThat(
+        () ->
+            cluster.node("a").status().feeds().stream()
+                .noneMatch(status -> status.feed().equals(F1)));
     assertThat(cluster.hosts.get("a").count(F2)).as("the other one is left alone").isEqualTo(1);
   }
 
@@ -75,7 +69,7 @@ class NodeReconfigurationTest extends PromotionFixture {
 
     node.exchange(cluster.config("a"), List.of(recording), F1::equals);
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> calls.contains("open"));
+    time.awaitThat(() -> calls.contains("open"));
     assertThat(calls).containsExactly("prepare on " + Thread.currentThread().getName(), "open");
   }
 
@@ -84,7 +78,7 @@ class NodeReconfigurationTest extends PromotionFixture {
     cluster.limits = new NodeConfig.Limits(1, 1);
     startWithSessionsOnLeaderA(1);
     cluster.farmEndpoint("a").putRecord(session("refused", 5_000));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.TABLE_FULL));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.TABLE_FULL));
 
     cluster.limits = new NodeConfig.Limits(10, 10);
     reloadConfig("a", false);

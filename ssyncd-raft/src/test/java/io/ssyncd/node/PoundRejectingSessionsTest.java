@@ -1,31 +1,30 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import io.ssyncd.node.members.MemberStatusCodec;
+import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests that a Pound that would reject all replicated sessions is detected before a failover to it.
  */
-@Tag("node")
 class PoundRejectingSessionsTest {
   private static final Warning UNPREPARED_WARNING =
       new Warning("configuration-newer-than-process", "f1.cfg was changed: restart that Pound");
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
 
@@ -35,7 +34,7 @@ class PoundRejectingSessionsTest {
   }
 
   private void start(String... names) throws Exception {
-    cluster = new TestCluster(directory, names);
+    cluster = new TestCluster(time, directory, names);
     cluster.startAll();
   }
 
@@ -45,9 +44,7 @@ class PoundRejectingSessionsTest {
    */
   private void makeUnprepared(String member) {
     cluster.farmEndpoint(member).unprepared = UNPREPARED_WARNING;
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> reportedProblem(member) == FarmProblemType.UNPREPARED);
+    time.awaitThat(() -> reportedProblem(member) == FarmProblemType.UNPREPARED);
   }
 
   private FarmProblemType reportedProblem(String member) {
@@ -72,19 +69,17 @@ class PoundRejectingSessionsTest {
   void allMembersWarnAboutFollowerWhosePoundWouldRefuseSessions() throws Exception {
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").status().warnings().isEmpty());
+    time.awaitThat(() -> cluster.node("b").status().warnings().isEmpty());
     cluster.farmEndpoint("b").unprepared = UNPREPARED_WARNING;
     assertThat(cluster.node("b").status().warnings()).contains(UNPREPARED_WARNING);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNPREPARED));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNPREPARED));
     assertThat(cluster.node("a").status().warnings())
         .filteredOn(warning -> warning.code().equals("member-unprepared"))
         .singleElement()
         .satisfies(
             warning -> assertThat(warning.text()).contains("failover to b,", "sessions of f1"));
     cluster.farmEndpoint("b").unprepared = null;
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().warnings().isEmpty());
+    time.awaitThat(() -> cluster.node("a").status().warnings().isEmpty());
   }
 
   /**
@@ -93,7 +88,7 @@ class PoundRejectingSessionsTest {
    */
   @Test
   void newLeaderHandsOverIfItsPoundRejectsSessions() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
@@ -106,14 +101,12 @@ class PoundRejectingSessionsTest {
 
     cluster.log.crash("a");
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> trackValueReason("b").matches(".*another member.*http f1: .*"));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    time.awaitThat(() -> trackValueReason("b").matches(".*another member.*http f1: .*"));
     assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
 
     cluster.log.refuseTransfers(false);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("100"));
+    time.awaitThat(() -> cluster.readTrackValue("c").equals("100"));
     assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
     assertThat(cluster.log.leader()).isEqualTo("c");
     assertThat(cluster.log.transfers()).containsOnly("c");
@@ -143,10 +136,8 @@ class PoundRejectingSessionsTest {
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("b");
     makeUnprepared("b");
-    await()
-        .during(Duration.ofMillis(500))
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("b").status().state() == NodeState.INGESTING);
+    time.assertHoldsFor(
+        SETTLE_TIME, () -> cluster.node("b").status().state() == NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("b");
     assertThat(cluster.node("b").status().warnings()).contains(UNPREPARED_WARNING);
 
@@ -158,17 +149,14 @@ class PoundRejectingSessionsTest {
   @Test
   void leaderWithFaultyPoundStaysLeaderIfItCannotMoveVip() throws Exception {
     InetAddress vip = InetAddress.getByName("10.99.0.1");
-    cluster = new TestCluster(directory, "a", "b");
+    cluster = new TestCluster(time, directory, "a", "b");
     cluster.vip = List.of(vip);
     cluster.usesTrackFile = false;
     cluster.addresses.get("a").add(vip);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     makeUnprepared("a");
-    await()
-        .during(Duration.ofMillis(500))
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> "a".equals(cluster.log.leader()));
+    time.assertHoldsFor(SETTLE_TIME, () -> "a".equals(cluster.log.leader()));
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -180,12 +168,12 @@ class PoundRejectingSessionsTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCount("b", 1);
     cluster.farmEndpoint("d").sendsNoEvents = true;
-    await().atMost(AWAIT_TIMEOUT).until(() -> reportedProblem("d") == FarmProblemType.DEAF);
+    time.awaitThat(() -> reportedProblem("d") == FarmProblemType.DEAF);
     makeUnprepared("b");
     assertThat(sortedWorstSuccessorFirst("b", "c", "d")).containsExactly("d", "b", "c");
 
     cluster.log.heal("c");
-    cluster.node("a").transfer(null).get();
+    time.await(cluster.node("a").transfer(null));
     assertThat(cluster.log.leader()).isEqualTo("c");
   }
 }

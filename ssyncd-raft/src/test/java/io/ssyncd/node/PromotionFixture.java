@@ -2,9 +2,11 @@ package io.ssyncd.node;
 
 import static io.ssyncd.node.TestCluster.session;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import java.nio.file.Path;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
@@ -12,12 +14,13 @@ import org.junit.jupiter.api.io.TempDir;
  * without a leader.
  */
 abstract class PromotionFixture {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
   }
 
   @AfterEach

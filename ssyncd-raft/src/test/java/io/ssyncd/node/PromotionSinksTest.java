@@ -1,10 +1,8 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.session.Feed;
@@ -12,15 +10,12 @@ import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests a new leader's promotion when writes to the local proxy or kernel fail, are slow, or are
  * partly refused.
  */
-@Tag("node")
 class PromotionSinksTest extends PromotionFixture {
   @Test
   void newLeaderRetriesFailedWriteToPoundBeforeReplicating() throws Exception {
@@ -28,19 +23,17 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
     cluster.log.elect("a");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.endpoint("a", F2).count("wrote") == 1
-                    && cluster.farmEndpoint("a").count("write") > 3);
+    time.awaitThat(
+        () ->
+            cluster.endpoint("a", F2).count("wrote") == 1
+                && cluster.farmEndpoint("a").count("write") > 3);
     NodeStatus status = cluster.node("a").status();
     assertThat(status.state()).isEqualTo(NodeState.WRITING);
     assertThat(cluster.hasWarning("a", WarningCode.SINK_FAILED)).isTrue();
     assertThat(cluster.endpoint("a", F2).ingesting()).isFalse();
     setPoundUnreachableOnAllMembers(false);
     cluster.awaitState("a", NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
     assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
   }
 
@@ -51,19 +44,19 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("a", F2).ingesting());
+    time.awaitThat(() -> cluster.endpoint("a", F2).ingesting());
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
     assertThat(cluster.node("a").status().warnings())
         .filteredOn(warning -> warning.code().equals("promotion-late"))
         .singleElement()
         .satisfies(late -> assertThat(late.text()).contains("http f1", "up to 0 "));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("50"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("50"));
     cluster.endpoint("a", F2).putRecord(ScriptedEndpoint.session("f2", "k", 1));
     cluster.awaitSessionCountOnAll(1);
     setPoundUnreachableOnAllMembers(false);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").ingesting());
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+    time.awaitThat(() -> cluster.farmEndpoint("a").ingesting());
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.endpoint("a", F2).count("start")).isEqualTo(1);
     assertThat(cluster.hasWarning("a", WarningCode.PROMOTION_LATE)).isFalse();
   }
@@ -74,7 +67,7 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.startAll();
     setPoundUnreachableOnAllMembers(true);
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("50"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("50"));
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.WRITING);
     assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
   }
@@ -102,10 +95,8 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.hosts.get("a").prepare(F1).gate = gate;
     cluster.startAll();
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.endpoint("a", F2).count("wrote") == 1);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.endpoint("a", Feed.RECENT).count("wrote") == 1);
+    time.awaitThat(() -> cluster.endpoint("a", F2).count("wrote") == 1);
+    time.awaitThat(() -> cluster.endpoint("a", Feed.RECENT).count("wrote") == 1);
     assertThat(cluster.farmEndpoint("a").count("wrote")).isZero();
     gate.complete(null);
     cluster.awaitState("a", NodeState.INGESTING);
@@ -120,9 +111,7 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.hosts.get("a").prepare(Feed.RECENT).gate = gate;
     cluster.startAll();
     cluster.log.elect("a");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.endpoint("a", Feed.RECENT).count("write") == 1);
+    time.awaitThat(() -> cluster.endpoint("a", Feed.RECENT).count("write") == 1);
     assertThat(cluster.farmEndpoint("a").events).isEmpty();
     gate.complete(null);
     cluster.awaitState("a", NodeState.INGESTING);
@@ -156,9 +145,9 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.electAndAwaitIngest("b");
     assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
 
-    cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)).get(10, TimeUnit.SECONDS);
+    time.await(cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)));
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
   }
 
@@ -171,17 +160,15 @@ class PromotionSinksTest extends PromotionFixture {
       cluster.endpoint(name, F2).unreachable = true;
     }
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
 
     cluster.log.elect("a");
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                !cluster.hasWarning("b", WarningCode.SINK_FAILED)
-                    && !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    time.awaitThat(
+        () ->
+            !cluster.hasWarning("b", WarningCode.SINK_FAILED)
+                && !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
   }
 
   @Test
@@ -190,17 +177,17 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.farmEndpoint("b").refusals = 2;
     cluster.farmEndpoint("b").refusal = Reason.UNKNOWN_BACKEND;
     cluster.electAndAwaitIngest("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
+    time.awaitThat(() -> cluster.readTrackValue("b").equals("100"));
     cluster.farmEndpoint("c").refusals = 2;
     cluster.farmEndpoint("c").refusal = Reason.CONFIGURATION_NEWER_THAN_PROCESS;
     cluster.electAndAwaitIngest("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("50"));
+    time.awaitThat(() -> cluster.readTrackValue("c").equals("50"));
     assertThat(cluster.node("c").status().address().trackWhy())
         .contains("http f1", " 2 records", Reason.CONFIGURATION_NEWER_THAN_PROCESS.word());
 
     cluster.farmEndpoint("c").refusals = 0;
     cluster.farmEndpoint("c").restart();
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("100"));
+    time.awaitThat(() -> cluster.readTrackValue("c").equals("100"));
   }
 
   @Test
@@ -214,7 +201,7 @@ class PromotionSinksTest extends PromotionFixture {
     cluster.electAndAwaitIngest("c");
     assertThat(cluster.farmEndpoint("c").count("wrote")).isEqualTo(2);
     assertThat(cluster.node("c").status().feeds().get(0).sink().state()).isEqualTo("PARTIAL");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("c").equals("50"));
+    time.awaitThat(() -> cluster.readTrackValue("c").equals("50"));
   }
 
   /**

@@ -1,15 +1,12 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.lifecycle.NodeEventDispatcher;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import java.time.Duration;
@@ -43,7 +40,7 @@ class PromotionTest extends PromotionFixture {
     cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.farmEndpoint("c").localRecords).hasSize(3);
     cluster.farmEndpoint("c").restart();
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("c").localRecords.size() == 3);
+    time.awaitThat(() -> cluster.farmEndpoint("c").localRecords.size() == 3);
     cluster.awaitSessionCountOnAll(3);
   }
 
@@ -55,11 +52,8 @@ class PromotionTest extends PromotionFixture {
     cluster.electAndAwaitIngest("b");
     cluster.awaitSessionCountOnAll(2);
     // The two sessions can be committed in separate batches.
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> cluster.node("a").table().get(session("k0", 0).key()),
-            session("k0", 9_000)::equals);
+    time.awaitValue(
+        () -> cluster.node("a").table().get(session("k0", 0).key()), session("k0", 9_000)::equals);
   }
 
   @Test
@@ -67,12 +61,12 @@ class PromotionTest extends PromotionFixture {
     startWithSessionsOnLeaderA(1);
     cluster.log.holdProposals("a");
     cluster.farmEndpoint("a").putRecord(session("late", 2_000));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     cluster.electAndAwaitIngest("b");
     cluster.log.releaseProposals("a");
     long after = cluster.log.entries().size();
     for (SyncNode node : cluster.nodes.values()) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> node.table().appliedIndex() >= after);
+      time.awaitThat(() -> node.table().appliedIndex() >= after);
       assertThat(node.table().count(Kind.HTTP)).isEqualTo(1);
     }
     assertThat(cluster.node("b").status().state()).isEqualTo(NodeState.INGESTING);
@@ -83,17 +77,15 @@ class PromotionTest extends PromotionFixture {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     cluster.electAndAwaitIngest("b");
     long epoch = cluster.node("b").table().epoch();
     cluster.log.releaseProposals("a");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.node("b").table().epoch() > epoch
-                    && "b".equals(cluster.node("b").table().ingester())
-                    && cluster.node("b").status().state() == NodeState.INGESTING);
+    time.awaitThat(
+        () ->
+            cluster.node("b").table().epoch() > epoch
+                && "b".equals(cluster.node("b").table().ingester())
+                && cluster.node("b").status().state() == NodeState.INGESTING);
     cluster.farmEndpoint("b").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.FOLLOWER);
@@ -104,11 +96,11 @@ class PromotionTest extends PromotionFixture {
     cluster.startAll();
     cluster.log.holdProposals("a");
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 1);
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.heldProposalCount("a") == 2);
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 2);
     cluster.log.releaseProposals("a");
     cluster.awaitState("a", NodeState.INGESTING);
     cluster.farmEndpoint("a").putRecord(session("k", 1));
@@ -129,7 +121,7 @@ class PromotionTest extends PromotionFixture {
     startWithSessionsOnLeaderA(10);
     cluster.farmEndpoint("b").midWriteGate = new CompletableFuture<>();
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
     cluster.electAndAwaitIngest("c");
     cluster.awaitState("b", NodeState.FOLLOWER);
     assertThat(cluster.farmEndpoint("b").events).containsExactly("write", "interrupted");
@@ -144,12 +136,12 @@ class PromotionTest extends PromotionFixture {
     CompletableFuture<Void> gate = new CompletableFuture<>();
     cluster.farmEndpoint("b").midWriteGate = gate;
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 5);
     cluster.log.isolate("b");
     Duration lease = cluster.config("b").log().electionTimeout();
-    await().pollDelay(lease.multipliedBy(2)).until(() -> true);
+    time.runFor(lease.multipliedBy(2));
     gate.complete(null);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("fenced") == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").count("fenced") == 1);
     assertThat(cluster.farmEndpoint("b").localRecords).hasSize(5);
     cluster.log.heal("b");
     cluster.awaitState("b", NodeState.INGESTING);
@@ -165,7 +157,7 @@ class PromotionTest extends PromotionFixture {
     cluster.awaitState("a", NodeState.VERIFIED);
     assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
     assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("50"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("50"));
     cluster.farmEndpoint("a").putRecord(session("meanwhile", 5_000));
     cluster.log.heal("b");
     cluster.awaitState("a", NodeState.INGESTING);
@@ -173,7 +165,7 @@ class PromotionTest extends PromotionFixture {
     cluster.awaitSessionCountOnAll(3);
     assertThat(cluster.node("a").table().epoch()).isEqualTo(epoch);
     assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(1);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
   }
 
   /**
@@ -192,7 +184,7 @@ class PromotionTest extends PromotionFixture {
         };
     cluster.log.isolate("b");
     cluster.log.isolate("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> ingesting.size() >= 3);
+    time.awaitThat(() -> ingesting.size() >= 3);
     assertThat(ingesting.get(0)).isTrue();
     assertThat(ingesting.stream().skip(1)).containsOnly(false);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
@@ -224,27 +216,22 @@ class PromotionTest extends PromotionFixture {
       cluster.log.elect("a");
       cluster.log.elect(i % 2 == 0 ? "b" : "c");
       cluster.farmEndpoint("b").putRecord(session("k" + i, i));
+      // The next election interrupts this promotion at a random step.
+      time.runFor(Duration.ofNanos(time.simulator().random().nextInt(2_000_000)));
     }
-    // On a busy host, the backlog of elections can stall a leader, which then hands over.
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                Stream.of("a", "b", "c")
-                    .map(name -> cluster.node(name).status())
-                    .anyMatch(
-                        status ->
-                            status.role().equals("leader")
-                                && status.state() == NodeState.INGESTING));
+
+    time.awaitThat(
+        () ->
+            Stream.of("a", "b", "c")
+                .map(name -> cluster.node(name).status())
+                .anyMatch(
+                    status ->
+                        status.role().equals("leader") && status.state() == NodeState.INGESTING));
     cluster.electAndAwaitIngest("a");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> !cluster.farmEndpoint("b").ingesting() && !cluster.farmEndpoint("c").ingesting());
+    time.awaitThat(
+        () -> !cluster.farmEndpoint("b").ingesting() && !cluster.farmEndpoint("c").ingesting());
     cluster.farmEndpoint("a").putRecord(session("last", 1));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("c").table().get(session("last", 1).key()) != null);
+    time.awaitThat(() -> cluster.node("c").table().get(session("last", 1).key()) != null);
     for (String name : List.of("a", "b", "c")) {
       assertThat(cluster.farmEndpoint(name).events)
           .doesNotContain("STARTED TWICE", "TWO WRITES AT ONCE")
@@ -268,7 +255,7 @@ class PromotionTest extends PromotionFixture {
     startWithSessionsOnLeaderA(3);
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     pound.restart();
-    await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("start") == 2);
+    time.awaitThat(() -> pound.count("start") == 2);
     assertThat(pound.events)
         .containsExactly("write", "wrote", "start", "stop", "write", "wrote", "start");
     assertThat(pound.localRecords).hasSize(3);
@@ -283,7 +270,7 @@ class PromotionTest extends PromotionFixture {
     cluster.log.loseProposals("a", 2);
     pound.putRecord(session("last words", 5_000));
     pound.restart();
-    await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("start") == 2);
+    time.awaitThat(() -> pound.count("start") == 2);
     assertThat(pound.localRecords).hasSize(2);
   }
 
@@ -299,9 +286,10 @@ class PromotionTest extends PromotionFixture {
       pound.gate = gate;
       for (int j = 0; j < 10; j++) {
         pound.restart();
+        time.runUntilIdle();
       }
       gate.complete(null);
-      await().atMost(AWAIT_TIMEOUT).until(() -> pound.count("start") > before);
+      time.awaitThat(() -> pound.count("start") > before);
     }
     assertThat(pound.count("write")).isEqualTo(6);
   }
@@ -312,7 +300,7 @@ class PromotionTest extends PromotionFixture {
     for (String name : List.of("a", "b", "c")) {
       cluster.log.crash(name);
       cluster.stop(name);
-      cluster.hosts.put(name, new ScriptedEndpoint.Host(MemberRuntime.system()));
+      cluster.hosts.put(name, new ScriptedEndpoint.Host(time.runtime()));
     }
     cluster.startAll();
     cluster.electAndAwaitIngest("c");
@@ -327,9 +315,7 @@ class PromotionTest extends PromotionFixture {
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
     cluster.farmEndpoint("a").putRecord(session("never committed", 1));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("a").ingestCounters().committedChangeCount() == 2);
+    time.awaitThat(() -> cluster.node("a").ingestCounters().committedChangeCount() == 2);
     cluster.farmEndpoint("a").putRecord(session("own", 2));
     cluster.awaitSessionCountOnAll(3);
     cluster.awaitState("a", NodeState.INGESTING);
@@ -353,7 +339,7 @@ class PromotionTest extends PromotionFixture {
   void leaderRepeatsPromotionIfAnotherMemberOpensAnEpoch() throws Exception {
     startWithSessionsOnLeaderA(1);
     cluster.log.commit(EntryCodec.encode(new Entry.Open("b", UUID.randomUUID())));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").count("start") == 2);
+    time.awaitThat(() -> cluster.farmEndpoint("a").count("start") == 2);
     cluster.farmEndpoint("a").putRecord(session("after", 2));
     cluster.awaitSessionCountOnAll(2);
     assertThat(cluster.farmEndpoint("a").events)

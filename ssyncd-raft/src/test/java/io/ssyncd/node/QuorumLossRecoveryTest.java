@@ -1,12 +1,12 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,15 +15,15 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests a balancer that serves clients without a quorum, and the recovery when the quorum returns.
  */
-@Tag("node")
 class QuorumLossRecoveryTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
   private InetAddress vip;
@@ -31,7 +31,7 @@ class QuorumLossRecoveryTest {
   @BeforeEach
   void createCluster() throws Exception {
     vip = InetAddress.getByName("10.99.0.1");
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.vip = List.of(vip);
     // A one-hour hold-down ensures that leadership moves because the quorum returns, not because
     // the hold-down expires.
@@ -44,7 +44,7 @@ class QuorumLossRecoveryTest {
   }
 
   private void awaitTrack(String name, String value) {
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue(name).equals(value));
+    time.awaitThat(() -> cluster.readTrackValue(name).equals(value));
   }
 
   @Test
@@ -59,7 +59,7 @@ class QuorumLossRecoveryTest {
     cluster.log.isolate("b");
     cluster.log.isolate("c");
     awaitTrack("a", "50");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.farmEndpoint("a").putRecord(session("alone", 2));
     cluster.farmEndpoint("a").putRecord(session("before", 3));
     cluster.log.elect("b");
@@ -68,27 +68,18 @@ class QuorumLossRecoveryTest {
 
     // The elected member b must not claim the VIP before the VIP holder a has taken back
     // leadership.
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .pollInterval(Duration.ofMillis(2))
-        .until(
-            () -> {
-              assertThat(cluster.readTrackValue("b")).isNotEqualTo("100");
-              assertThat(cluster.readTrackValue("a")).isIn("50", "100");
-              return cluster.node("a").status().state() == NodeState.INGESTING;
-            });
+    time.awaitThat(
+        () -> {
+          assertThat(cluster.readTrackValue("b")).isNotEqualTo("100");
+          assertThat(cluster.readTrackValue("a")).isIn("50", "100");
+          return cluster.node("a").status().state() == NodeState.INGESTING;
+        });
     cluster.awaitSessionCountOnAll(2);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster
-                    .node("c")
-                    .table()
-                    .get(session("before", 0).key())
-                    .equals(session("before", 3)));
+    time.awaitThat(
+        () ->
+            cluster.node("c").table().get(session("before", 0).key()).equals(session("before", 3)));
     awaitTrack("a", "100");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
   }
 
   @Test
@@ -98,14 +89,15 @@ class QuorumLossRecoveryTest {
     cluster.electAndAwaitIngest("a");
     cluster.log.isolate("b");
     cluster.log.isolate("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(vip);
     cluster.log.heal("c");
     cluster.log.heal("b");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -123,7 +115,7 @@ class QuorumLossRecoveryTest {
     assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(vip);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     awaitTrack("b", "50");
     assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(1);
     assertThat(cluster.node("b").status().address().trackWhy()).contains("no quorum");
@@ -144,7 +136,7 @@ class QuorumLossRecoveryTest {
     cluster.start("b");
 
     // Member b may have stopped before it noted that it was up to date. It then writes 50 at once.
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     awaitTrack("b", "50");
   }
 
@@ -155,7 +147,7 @@ class QuorumLossRecoveryTest {
     cluster.electAndAwaitIngest("a");
     cluster.log.isolate("b");
     cluster.log.isolate("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.farmEndpoint("a").putRecord(session("alone", 2));
     // Drop the proposals that member a makes when the quorum returns.
     cluster.log.loseProposals("a", 100);
@@ -163,10 +155,10 @@ class QuorumLossRecoveryTest {
     cluster.log.heal("b");
     cluster.awaitState("a", NodeState.INGESTING);
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().contains("a"));
+    time.awaitThat(() -> cluster.log.transfers().contains("a"));
     cluster.log.loseProposals("a", 0);
     cluster.awaitSessionCountOnAll(1);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
   }
 
   /**
@@ -198,10 +190,10 @@ class QuorumLossRecoveryTest {
     late.unreachable = true;
     isolateAndMoveVipTo("b");
     awaitTrack("b", "50");
-    await().atMost(AWAIT_TIMEOUT).until(() -> late.count("write") >= 3);
+    time.awaitThat(() -> late.count("write") >= 3);
     assertThat(late.localRecords).isEmpty();
     late.unreachable = false;
-    await().atMost(AWAIT_TIMEOUT).until(() -> late.localRecords.size() == 1);
+    time.awaitThat(() -> late.localRecords.size() == 1);
     assertThat(cluster.farmEndpoint("b").count("write"))
         .as("of the one that was written")
         .isEqualTo(1);
@@ -214,9 +206,9 @@ class QuorumLossRecoveryTest {
     startLeaderWithSessions();
     isolateAndMoveVipTo("b");
     awaitTrack("b", "50");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     cluster.farmEndpoint("b").restart();
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     assertThat(cluster.endpoint("b", F2).count("write")).as("of the other one").isEqualTo(1);
   }
 
@@ -227,12 +219,12 @@ class QuorumLossRecoveryTest {
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
-    await().atMost(AWAIT_TIMEOUT).until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
+    time.awaitThat(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     cluster.log.isolate("b");
     cluster.log.isolate("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
     cluster.farmEndpoint("a").restart();
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
     assertThat(cluster.node("a").status().quorum()).isFalse();
   }
 
@@ -253,12 +245,12 @@ class QuorumLossRecoveryTest {
     assertThat(proxy.localRecords).hasSize(1);
 
     proxy.restart();
-    await().atMost(AWAIT_TIMEOUT).until(() -> proxy.count("wrote") == 2);
+    time.awaitThat(() -> proxy.count("wrote") == 2);
     assertThat(proxy.localRecords).hasSize(1);
 
     proxy.localRecords.clear();
     proxy.emptied.set(Set.of(session("k", 1).key().scope()));
-    await().atMost(AWAIT_TIMEOUT).until(() -> proxy.localRecords.size() == 1);
+    time.awaitThat(() -> proxy.localRecords.size() == 1);
     assertThat(cluster.readTrackValue("b")).isEqualTo("0");
 
     cluster.addresses.get("b").add(vip);
@@ -274,7 +266,7 @@ class QuorumLossRecoveryTest {
 
     cluster.log.isolate("b");
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").writing.get() == 1);
     awaitTrack("b", "0");
   }
 
@@ -288,7 +280,8 @@ class QuorumLossRecoveryTest {
     isolateAndMoveVipTo("b");
     awaitTrack("b", "50");
     // Wait for several retries of the unreachable farm f2, to show that f1 is not retried with it.
-    await().atMost(AWAIT_TIMEOUT).until(() -> late.count("write") >= 4);
+    time.runFor(Duration.ofMinutes(1));
+    assertThat(late.count("write")).isGreaterThanOrEqualTo(4);
     assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(1);
     assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
   }

@@ -1,12 +1,11 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.RecordCodec;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpSession;
 import java.io.ByteArrayInputStream;
@@ -15,24 +14,24 @@ import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the limits on the number and the total size of the replicated records. */
-@Tag("node")
 class RecordLimitsTest {
   private static final int CAPACITY = 100;
   private static final long CAPACITY_BYTES =
       CAPACITY * (RecordCodec.size(numbered(0)) + (long) Short.BYTES);
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
   ScriptedEndpoint pound;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
   }
 
   @AfterEach
@@ -48,13 +47,13 @@ class RecordLimitsTest {
 
   @Test
   void sizeLimitWarnsUntilRejectedSessionIsReplicated() throws Exception {
-    cluster.tuning = TestCluster.tuningWithMaxRecordBytes(CAPACITY_BYTES);
+    cluster.maxRecordBytes = CAPACITY_BYTES;
     assertWarnsUntilRejectedSessionIsReplicated("record bytes", "state-too-large");
   }
 
   @Test
   void sizeLimitRejectsOnlyUpdatesThatEnlargeARecord() throws Exception {
-    cluster.tuning = TestCluster.tuningWithMaxRecordBytes(CAPACITY_BYTES);
+    cluster.maxRecordBytes = CAPACITY_BYTES;
     startWithSessions(CAPACITY);
     HttpSession enlarged = new HttpSession(numbered(0).key(), 1, Bytes.utf8("x".repeat(40)), 2);
     HttpSession refreshed = session("k001", 2);
@@ -62,16 +61,14 @@ class RecordLimitsTest {
     pound.putRecord(enlarged);
     pound.putRecord(refreshed);
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> refreshed.equals(cluster.node("a").table().get(refreshed.key())));
+    time.awaitThat(() -> refreshed.equals(cluster.node("a").table().get(refreshed.key())));
     assertThat(cluster.node("a").table().get(enlarged.key())).isEqualTo(numbered(0));
     assertThat(leaderQueue("record bytes").depth()).isEqualTo(CAPACITY_BYTES);
   }
 
   @Test
   void restoreIsRefusedIfOldAndNewRecordsTogetherExceedSizeLimit() throws Exception {
-    cluster.tuning = TestCluster.tuningWithMaxRecordBytes(CAPACITY_BYTES);
+    cluster.maxRecordBytes = CAPACITY_BYTES;
     startWithSessions(60);
     SyncNode follower = cluster.node("b");
     ByteArrayOutputStream backup = new ByteArrayOutputStream();
@@ -83,9 +80,7 @@ class RecordLimitsTest {
                 follower.restore(
                     new ByteArrayInputStream(backup.toByteArray()), /* otherCluster= */ false))
         .withMessageContaining("exceed the limit");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> leaderQueue("record bytes").depth() == CAPACITY_BYTES * 60 / CAPACITY);
+    time.awaitThat(() -> leaderQueue("record bytes").depth() == CAPACITY_BYTES * 60 / CAPACITY);
     cluster.awaitSessionCountOnAll(60);
   }
 
@@ -94,7 +89,7 @@ class RecordLimitsTest {
     startWithSessions(CAPACITY);
     HttpSession rejected = numbered(CAPACITY);
     pound.putRecord(rejected);
-    await().atMost(AWAIT_TIMEOUT).until(() -> leaderQueue(queue).overflows() > 0);
+    time.awaitThat(() -> leaderQueue(queue).overflows() > 0);
 
     pound.deleteRecord(numbered(0).key());
     cluster.awaitSessionCountOnAll(CAPACITY - 1);
@@ -104,9 +99,7 @@ class RecordLimitsTest {
     for (int i = 1; i < 10; i++) {
       pound.deleteRecord(numbered(i).key());
     }
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> rejected.equals(cluster.node("b").table().get(rejected.key())));
+    time.awaitThat(() -> rejected.equals(cluster.node("b").table().get(rejected.key())));
     assertThat(leaderWarnings()).doesNotContain(warning);
   }
 

@@ -1,11 +1,10 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
@@ -21,14 +20,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -37,16 +34,16 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that sessions created on a member other than the ingesting leader are replicated to the
  * cluster.
  */
-@Tag("node")
 class RecordMergeTest {
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
     for (ScriptedEndpoint.Host host : cluster.hosts.values()) {
       cluster.feeds.forEach(feed -> host.prepare(feed).supportsStandby = true);
@@ -58,13 +55,12 @@ class RecordMergeTest {
     cluster.close();
   }
 
-  private static void until(Callable<Boolean> condition) {
-    await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(2)).until(condition);
-  }
-
   private void start() throws Exception {
     cluster.startAll();
-    cluster.nodes.keySet().forEach(name -> until(() -> cluster.farmEndpoint(name).standby != null));
+    cluster
+        .nodes
+        .keySet()
+        .forEach(name -> time.awaitThat(() -> cluster.farmEndpoint(name).standby != null));
   }
 
   private void startLedByA() throws Exception {
@@ -112,8 +108,8 @@ class RecordMergeTest {
     cluster.farmEndpoint("b").putRecord(session("k", 5));
 
     cluster.awaitSessionCountOnAll(1);
-    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
-    until(() -> metric("b", "sessions_forwarded") == 1 && forwardQueueDepth("b") == 0);
+    time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    time.awaitThat(() -> metric("b", "sessions_forwarded") == 1 && forwardQueueDepth("b") == 0);
     assertThat(cluster.farmEndpoint("a").orders)
         .last()
         .matches(WriteOrder::allowsConcurrentClientTraffic);
@@ -134,7 +130,8 @@ class RecordMergeTest {
     proxy.putRecord(dropped);
     proxy.putRecord(onBackend("corrected", 1, 5));
 
-    until(() -> replicatedSession("c", "corrected") != null && forwardQueueDepth(member) == 0);
+    time.awaitThat(
+        () -> replicatedSession("c", "corrected") != null && forwardQueueDepth(member) == 0);
     assertThat(replicatedSession("c", "corrected")).isEqualTo(corrected);
     assertThat(replicatedSession("c", "dropped")).isNull();
   }
@@ -147,25 +144,26 @@ class RecordMergeTest {
     cluster.farmEndpoint("b").putRecord(session("first", 5));
     cluster.farmEndpoint("b").putRecord(session("second", 6));
     cluster.electAndAwaitIngest("a");
-    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1 && forwardQueueDepth("b") == 1);
+    time.awaitThat(
+        () -> cluster.farmEndpoint("a").localRecords.size() == 1 && forwardQueueDepth("b") == 1);
     assertThat(replicatedSession("a", "second")).isNull();
 
     cluster.farmEndpoint("a").deleteRecord(session("first", 0).key());
 
-    until(() -> replicatedSession("c", "second") != null && forwardQueueDepth("b") == 0);
+    time.awaitThat(() -> replicatedSession("c", "second") != null && forwardQueueDepth("b") == 0);
   }
 
   @Test
   void leaderWritesRecordsFromVipHolderToItsPoundAndKernel() throws Exception {
     startWithVipOnB();
     ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
-    until(() -> kernel.standby != null);
+    time.awaitThat(() -> kernel.standby != null);
     kernel.putRecord(
         new RecentEntry(new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1})), 64, 5));
     cluster.farmEndpoint("b").putRecord(session("k", 5));
 
-    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
-    until(() -> cluster.endpoint("a", Feed.RECENT).localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.endpoint("a", Feed.RECENT).localRecords.size() == 1);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
     assertThat(cluster.endpoint("c", Feed.RECENT).events)
         .as("a member without the VIP does not poll its kernel")
@@ -177,19 +175,19 @@ class RecordMergeTest {
     startWithVipOnB();
     cluster.farmEndpoint("c").putRecord(session("health-check", 5));
 
-    until(() -> metric("c", "sessions_without_vip") == 1);
+    time.awaitThat(() -> metric("c", "sessions_without_vip") == 1);
     assertThat(forwardQueueDepth("c")).isZero();
     assertThat(replicatedSession("a", "health-check")).isNull();
   }
 
   @Test
   void forwardsSessionReportedAfterLosingVip() throws Exception {
-    long before = System.currentTimeMillis();
+    long before = time.runtime().currentTimeMillis();
     startWithVipOnB();
     cluster.farmEndpoint("b").putRecord(session("first", before));
     cluster.awaitSessionCountOnAll(1);
     cluster.addresses.get("b").clear();
-    until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
+    time.awaitThat(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
 
     cluster.farmEndpoint("b").putRecord(session("late", before));
     cluster.awaitSessionCountOnAll(2);
@@ -200,14 +198,14 @@ class RecordMergeTest {
   void formerVipHolderForwardsNewXtRecentEntryToLeader() throws Exception {
     startWithVipOnB();
     ScriptedEndpoint kernel = cluster.endpoint("b", Feed.RECENT);
-    until(() -> kernel.standby != null);
+    time.awaitThat(() -> kernel.standby != null);
     cluster.addresses.get("b").clear();
-    until(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
+    time.awaitThat(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
 
     RecentKey client = new RecentKey("T", Bytes.of(new byte[] {10, 0, 0, 1}));
-    kernel.putRecord(new RecentEntry(client, 64, System.currentTimeMillis() + 60_000));
+    kernel.putRecord(new RecentEntry(client, 64, time.runtime().currentTimeMillis() + 60_000));
 
-    until(() -> cluster.node("a").table().get(client) != null);
+    time.awaitThat(() -> cluster.node("a").table().get(client) != null);
   }
 
   @Test
@@ -222,10 +220,10 @@ class RecordMergeTest {
       cluster.farmEndpoint("a").putRecord(onBackend(key, 0, 2_000));
     }
     cluster.awaitSessionCount("a", 3);
-    until(() -> forwardQueueDepth("b") == 4);
+    time.awaitThat(() -> forwardQueueDepth("b") == 4);
 
     cluster.log.heal("b");
-    until(() -> forwardQueueDepth("b") == 0);
+    time.awaitThat(() -> forwardQueueDepth("b") == 0);
     cluster.awaitSessionCountOnAll(4);
     assertThat(replicatedSession("a", "older")).isEqualTo(onBackend("older", 0, 2_000));
     assertThat(replicatedSession("a", "tie")).isEqualTo(onBackend("tie", 0, 2_000));
@@ -238,10 +236,10 @@ class RecordMergeTest {
     CompletableFuture<Void> stalled = new CompletableFuture<>();
     cluster.farmEndpoint("a").gate = stalled;
     cluster.farmEndpoint("b").putRecord(session("k", 1_000));
-    until(() -> isMerging("c"));
+    time.awaitThat(() -> isMerging("c"));
 
     stalled.complete(null);
-    until(() -> !isMerging("c"));
+    time.awaitThat(() -> !isMerging("c"));
     assertThat(cluster.farmEndpoint("a").localRecords).hasSize(1);
   }
 
@@ -254,26 +252,26 @@ class RecordMergeTest {
   @Test
   void healedPartitionDoesNotResurrectClearedOrPurgedSessions() throws Exception {
     startLedByA();
-    until(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
+    time.awaitThat(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     cluster.farmEndpoint("a").putRecord(session("purged", 1_000));
     cluster.awaitSessionCountOnAll(1);
     cluster.log.isolate("b");
     cluster.farmEndpoint("b").putRecord(session("purged", 2_000));
-    until(() -> forwardQueueDepth("b") == 1);
+    time.awaitThat(() -> forwardQueueDepth("b") == 1);
     assertThat(cluster.node("a").purge(record -> true, false)).isNotNull();
     cluster.log.heal("b");
-    until(() -> forwardQueueDepth("b") == 0);
+    time.awaitThat(() -> forwardQueueDepth("b") == 0);
     assertThat(replicatedSession("a", "purged")).isNull();
 
     cluster.log.isolate("b");
-    cluster.farmEndpoint("b").putRecord(session("cleared", System.currentTimeMillis()));
+    cluster.farmEndpoint("b").putRecord(session("cleared", time.runtime().currentTimeMillis()));
     cluster
         .farmEndpoint("b")
-        .putRecord(session("used-later", System.currentTimeMillis() + 3_600_000));
-    until(() -> forwardQueueDepth("b") == 2);
-    cluster.node("a").clear(Kind.HTTP, null).get(30, TimeUnit.SECONDS);
+        .putRecord(session("used-later", time.runtime().currentTimeMillis() + 3_600_000));
+    time.awaitThat(() -> forwardQueueDepth("b") == 2);
+    time.await(cluster.node("a").clear(Kind.HTTP, null));
     cluster.log.heal("b");
-    until(() -> forwardQueueDepth("b") == 0);
+    time.awaitThat(() -> forwardQueueDepth("b") == 0);
     assertThat(replicatedSession("a", "cleared")).isNull();
     assertThat(replicatedSession("a", "used-later")).isNotNull();
   }
@@ -287,7 +285,7 @@ class RecordMergeTest {
 
     cluster.electAndAwaitIngest("b");
     cluster.awaitSessionCountOnAll(2);
-    until(() -> cluster.farmEndpoint("b").localRecords.size() == 2);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 2);
   }
 
   @Test
@@ -296,7 +294,7 @@ class RecordMergeTest {
     ScriptedEndpoint pound = cluster.farmEndpoint("a");
     pound.gate = new CompletableFuture<>();
     pound.restart();
-    until(() -> pound.writing.get() == 1 && pound.standby != null);
+    time.awaitThat(() -> pound.writing.get() == 1 && pound.standby != null);
 
     pound.putRecord(session("during-refill", 5));
     cluster.awaitSessionCountOnAll(1);
@@ -309,7 +307,7 @@ class RecordMergeTest {
     cluster.farmEndpoint("a").failures.set(3);
     cluster.farmEndpoint("b").putRecord(session("k", 5));
 
-    until(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
     assertThat(cluster.farmEndpoint("a").failures).hasValue(0);
   }
 
@@ -325,16 +323,16 @@ class RecordMergeTest {
     CompletableFuture<Void> stalled = new CompletableFuture<>();
     pound.gate = stalled;
     cluster.farmEndpoint("b").putRecord(first);
-    until(() -> pound.writing.get() == 1);
+    time.awaitThat(() -> pound.writing.get() == 1);
     cluster.farmEndpoint("b").putRecord(forwarded);
-    until(() -> metric("b", "sessions_forwarded") == 2);
+    time.awaitThat(() -> metric("b", "sessions_forwarded") == 2);
 
     pound.intake.offer(new Mutation.Put(moved));
     pound.intake.offer(new Mutation.Delete(forwarded.key()));
-    until(() -> replicatedSession("a", "old-key") == null);
+    time.awaitThat(() -> replicatedSession("a", "old-key") == null);
     stalled.complete(null);
 
-    until(
+    time.awaitThat(
         () -> pound.orders.stream().filter(WriteOrder::allowsConcurrentClientTraffic).count() == 2);
     assertThat(pound.mergedRecords).containsExactly(first, moved);
   }
@@ -353,7 +351,7 @@ class RecordMergeTest {
                   new IllegalArgumentException("a question of version " + request[0]));
             });
     cluster.farmEndpoint("b").putRecord(session("k", 5));
-    until(() -> refusals.get() >= 2);
+    time.awaitThat(() -> refusals.get() >= 2);
     assertThat(forwardQueueDepth("b")).isEqualTo(1);
 
     cluster.electAndAwaitIngest("c");
@@ -381,7 +379,7 @@ class RecordMergeTest {
     startWithVipOnB();
     cluster.farmEndpoint("c").putRecord(session("k", 5));
 
-    until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     assertThat(cluster.farmEndpoint("b").orders)
         .last()
         .matches(WriteOrder::allowsConcurrentClientTraffic);

@@ -2,16 +2,13 @@ package io.ssyncd.node;
 
 import static ch.qos.logback.classic.Level.INFO;
 import static ch.qos.logback.classic.Level.WARN;
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.node.feed.SinkWriteHealthTracker;
 import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.session.Kind;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
 
@@ -22,7 +19,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
     cluster.farmEndpoint("b").refusals = refusals;
     cluster.farmEndpoint("b").refusal = reason;
     WriteRequest request = new WriteRequest(Set.of(Kind.HTTP), null, false, false, false);
-    Object unused = cluster.node("b").write(request).get(10, TimeUnit.SECONDS);
+    Object unused = time.await(cluster.node("b").write(request));
   }
 
   @Test
@@ -53,9 +50,7 @@ class RefusedRecordsLogTest extends PromotionFixture {
     cluster.farmEndpoint("b").refusals = 2;
     try (CapturedLog log = CapturedLog.startCapturing(LeaderPromotion.class)) {
       cluster.electAndAwaitIngest("b");
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(() -> log.messagesAt(INFO).toString().contains("(VERIFIED)"));
+      time.awaitThat(() -> log.messagesAt(INFO).toString().contains("(VERIFIED)"));
 
       assertThat(log.messagesAt(INFO))
           .anyMatch(line -> line.contains("2 records could not be restored"))

@@ -1,14 +1,12 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.RollingUpgradeGate;
-import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
@@ -22,12 +20,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a new entry format is written to the log only after every member can read it. */
-@Tag("node")
 class RollingUpgradeGateTest {
   private static final HttpSession LABELLED =
       new HttpSession(
@@ -38,6 +35,7 @@ class RollingUpgradeGateTest {
    */
   private static final byte[] OLDER_RELEASE_STATUS = {1, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 1};
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
 
@@ -57,22 +55,20 @@ class RollingUpgradeGateTest {
   }
 
   private void awaitGateOpen(String leader) {
-    await().atMost(AWAIT_TIMEOUT).until(() -> readsLabels(leader));
+    time.awaitThat(() -> readsLabels(leader));
   }
 
   /** Waits until member "a" has received a status message from the given member. */
   private void awaitStatusMessage(String member) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.logs.get("a").members().stream()
-                    .anyMatch(one -> one.name().equals(member) && one.notice() != null));
+    time.awaitThat(
+        () ->
+            cluster.logs.get("a").members().stream()
+                .anyMatch(one -> one.name().equals(member) && one.notice() != null));
   }
 
   @Test
   void newLogFormatRequiresSupportFromEveryMemberIncludingWitnesses() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c", "w");
+    cluster = new TestCluster(time, directory, "a", "b", "c", "w");
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
     awaitStatusMessage("b");
@@ -80,7 +76,7 @@ class RollingUpgradeGateTest {
     assertThat(readsLabels("a")).as("the witness has not spoken").isFalse();
     assertThat(cluster.node("a").status().awaited()).as("it may come yet").isEmpty();
     RollingUpgradeGate gate = gate("a");
-    long later = System.nanoTime() + RollingUpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
+    long later = time.runtime().nanoTime() + RollingUpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
     assertThat(gate.membersBlockingUpgrade(true, later)).containsExactly("w");
     assertThat(gate.membersBlockingUpgrade(false, later)).as("the leader says so").isEmpty();
 
@@ -93,7 +89,7 @@ class RollingUpgradeGateTest {
 
   @Test
   void newLeaderDisablesStableServiceIdsIfAMemberWasDowngraded() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     start("a", "b", "c");
     cluster.electAndAwaitIngest("a");
     awaitGateOpen("a");
@@ -114,19 +110,22 @@ class RollingUpgradeGateTest {
 
   @Test
   void storesPurgeTimesInSnapshotsOnlyAfterEveryMemberIsUpgraded() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     start("a", "b");
     cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
     cluster.electAndAwaitIngest("a");
     SessionTable table = (SessionTable) cluster.node("a").table();
-    assertThat(cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, null)))
-        .succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(
+            time.awaitDone(cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, null))))
+        .succeedsWithin(Duration.ZERO);
     assertThat(table.forms()).isEmpty();
 
     start("c");
     awaitGateOpen("a");
-    assertThat(cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F1)))
-        .succeedsWithin(AWAIT_TIMEOUT);
+    assertThat(
+            time.awaitDone(
+                cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F1))))
+        .succeedsWithin(Duration.ZERO);
 
     assertThat(table.forms()).containsExactly(EntryCodec.CLEAR_OR_PURGE_TIMES);
     assertThat(table.clearedOrPurgedAtMs(Scope.farm("f1"))).isPresent();
@@ -134,7 +133,7 @@ class RollingUpgradeGateTest {
 
   @Test
   void allowsStableServiceIdsIfAlreadyInUse() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     start("a", "b");
     cluster.electAndAwaitIngest("a");
     assertThat(readsLabels("a")).isFalse();
@@ -145,12 +144,12 @@ class RollingUpgradeGateTest {
     cluster.electAndAwaitIngest("b");
     assertThat(readsLabels("b")).isTrue();
     RollingUpgradeGate gate = gate("b");
-    long later = System.nanoTime() + RollingUpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
+    long later = time.runtime().nanoTime() + RollingUpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
     assertThat(gate.membersBlockingUpgrade(true, later))
         .as("nobody has records of another kind")
         .isEmpty();
     assertThat(gate.mayPropose(Kind.CUSTOM)).isFalse();
-    long now = System.nanoTime();
+    long now = time.runtime().nanoTime();
     assertThat(gate.membersBlockingUpgrade(true, now))
         .as("now somebody has, who waits")
         .containsExactly("c");
@@ -162,20 +161,20 @@ class RollingUpgradeGateTest {
   private RollingUpgradeGate gate(String member) {
     ClusterMemberView members =
         new ClusterMemberView(
-            MemberRuntime.system(),
+            time.runtime(),
             cluster.logs.get(member),
             member,
             Duration.ZERO,
             NodeConfig.CLOCK_LIMIT);
     return new RollingUpgradeGate(
-        MemberRuntime.system(), members, (SessionTable) cluster.node(member).table(), List.of());
+        time.runtime(), members, (SessionTable) cluster.node(member).table(), List.of());
   }
 
   /** Only records of the new kind are delayed. Pound sessions are still replicated. */
   @Test
   void recordsOfANewKindWaitUntilAllMembersAreUpgraded() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(TestCluster.F1, feed);
     start("a", "b");
     cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
@@ -188,14 +187,15 @@ class RollingUpgradeGateTest {
     cluster.awaitSessionCount("b", 1);
     assertThat(cluster.node("a").table().get(key)).isNull();
     assertThat(cluster.node("a").status().awaited()).containsExactly("c");
-    assertThat(cluster.node("a").execute(new Entry.Operation.Clear(Kind.CUSTOM, null)))
-        .failsWithin(AWAIT_TIMEOUT)
+    assertThat(
+            time.awaitDone(cluster.node("a").execute(new Entry.Operation.Clear(Kind.CUSTOM, null))))
+        .failsWithin(Duration.ZERO)
         .withThrowableThat()
         .withMessageContaining("custom records")
         .withMessageContaining("Waiting for: c");
 
     start("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("c").table().get(key) != null);
+    time.awaitThat(() -> cluster.node("c").table().get(key) != null);
     assertThat(cluster.node("a").status().awaited()).isEmpty();
   }
 }

@@ -1,44 +1,40 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.node.LeadershipTransferDecision.Verdict;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that one member's fault shows on all members, and moves neither leadership nor the VIP. */
-@Tag("node")
 class SharedFaultsTest {
   private static final List<String> ALL = List.of("a", "b", "c");
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();
 
-  /** Several polls for forgotten stops, and longer than the pause between two handovers. */
-  private static final Duration SETTLED = Duration.ofMillis(600);
-
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
 
   @BeforeEach
   void start() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.vip = List.of(VIP);
     cluster.addresses.get("a").add(VIP);
     cluster.startAll().electAndAwaitIngest("a");
@@ -88,17 +84,11 @@ class SharedFaultsTest {
   }
 
   private void awaitFaults(String observer, String... expected) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .pollInterval(Duration.ofMillis(10))
-        .untilAsserted(() -> assertThat(faults(observer)).containsExactlyInAnyOrder(expected));
+    time.awaitAsserted(() -> assertThat(faults(observer)).containsExactlyInAnyOrder(expected));
   }
 
   private void assertNothingMovesAndHandoverProceeds() {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .during(SETTLED)
-        .until(() -> cluster.readTrackValue("a").equals("100"));
+    time.assertHoldsFor(SETTLE_TIME, () -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.log.transfers()).isEmpty();
     assertThat(cluster.node("a").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
   }
@@ -143,13 +133,13 @@ class SharedFaultsTest {
         "a",
         () -> {
           entered.complete(null);
-          return released.join();
+          return time.runtime().join(released);
         });
     try {
-      await().atMost(AWAIT_TIMEOUT).until(entered::isDone);
+      time.awaitThat(entered::isDone);
       cluster.farmEndpoint("a").unreachable = true;
-      await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
-      await().atMost(AWAIT_TIMEOUT).until(() -> faults("b").contains("a not-ready"));
+      time.awaitThat(() -> !cluster.log.transfers().isEmpty());
+      time.awaitThat(() -> faults("b").contains("a not-ready"));
     } finally {
       released.complete(List.of());
     }
@@ -158,7 +148,7 @@ class SharedFaultsTest {
   @Test
   void stopIsAFaultOnlyWhileTheServingProxyRuns() {
     cluster.hosts.values().forEach(host -> host.proxyRuns = true);
-    cluster.node("c").execute(new Entry.Operation.StopFeed(F1)).join();
+    time.runtime().join(cluster.node("c").execute(new Entry.Operation.StopFeed(F1)));
 
     ALL.forEach(name -> awaitFaults(name, "a stopped-but-serving"));
     assertNothingMovesAndHandoverProceeds();
@@ -168,17 +158,17 @@ class SharedFaultsTest {
 
     cluster.hosts.get("a").proxyRuns = true;
     awaitFaults("b", "a stopped-but-serving");
-    cluster.node("c").execute(new Entry.Operation.StartFeed(F1)).join();
+    time.runtime().join(cluster.node("c").execute(new Entry.Operation.StartFeed(F1)));
     ALL.forEach(this::awaitFaults);
   }
 
   @Test
   void stopOfAFarmThatIsNeitherConfiguredNorHasRecordsIsNoFault() {
     cluster.hosts.get("a").proxyRuns = true;
-    cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F2)).join();
-    cluster.node("a").execute(new Entry.Operation.StopFeed(TestCluster.F2)).join();
+    time.runtime().join(cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F2)));
+    time.runtime().join(cluster.node("a").execute(new Entry.Operation.StopFeed(TestCluster.F2)));
 
-    await().atMost(AWAIT_TIMEOUT).during(SETTLED).until(() -> faults("a").isEmpty());
+    time.assertHoldsFor(SETTLE_TIME, () -> faults("a").isEmpty());
   }
 
   @Test
@@ -187,15 +177,13 @@ class SharedFaultsTest {
     cluster.log.isolate("c");
     cluster.log.depose();
 
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(cluster.node("a").status().warnings())
-                    .filteredOn(ClusterWarning.NO_QUORUM::matches)
-                    .extracting(Warning::text)
-                    .singleElement()
-                    .asString()
-                    .contains("b cannot vote", "Start c."));
+    time.awaitAsserted(
+        () ->
+            assertThat(cluster.node("a").status().warnings())
+                .filteredOn(ClusterWarning.NO_QUORUM::matches)
+                .extracting(Warning::text)
+                .singleElement()
+                .asString()
+                .contains("b cannot vote", "Start c."));
   }
 }

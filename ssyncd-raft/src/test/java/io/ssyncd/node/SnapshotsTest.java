@@ -1,14 +1,13 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.ClearOrPurgeWatermark;
@@ -25,19 +24,19 @@ import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Tests saving and restoring snapshots on a running cluster. */
-@Tag("node")
 class SnapshotsTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void startCluster() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
@@ -62,18 +61,14 @@ class SnapshotsTest {
   }
 
   private void awaitEqualDigests() {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () ->
-                cluster.nodes.values().stream().map(n -> n.table().digest()).distinct().count()
-                    == 1);
+    time.awaitThat(
+        () -> cluster.nodes.values().stream().map(n -> n.table().digest()).distinct().count() == 1);
   }
 
   @Test
   void restoringABackupRecoversClearedSessions() throws Exception {
     byte[] file = save("b");
-    cluster.node("b").execute(new Entry.Operation.Clear(Kind.HTTP, null)).join();
+    time.runtime().join(cluster.node("b").execute(new Entry.Operation.Clear(Kind.HTTP, null)));
     cluster.awaitSessionCountOnAll(0);
     cluster.farmEndpoint("a").localRecords.clear();
     long epoch = cluster.node("a").table().epoch();
@@ -83,7 +78,7 @@ class SnapshotsTest {
     assertThat(report.saved().records()).isEqualTo(2);
     assertThat(report.kept()).isZero();
     cluster.awaitSessionCountOnAll(2);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").table().epoch() > epoch);
+    time.awaitThat(() -> cluster.node("a").table().epoch() > epoch);
     cluster.awaitState("a", NodeState.INGESTING);
     assertThat(cluster.farmEndpoint("a").localRecords).hasSize(2);
     awaitEqualDigests();
@@ -95,11 +90,12 @@ class SnapshotsTest {
   @Test
   void restoreCarriesTheTimeOfAClearIntoAnotherCluster() throws Exception {
     Scope farm = session("k", 1).key().scope();
-    cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, farm)).join();
+    time.runtime().join(cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, farm)));
     long clearedAtMs = cluster.node("a").table().clearedOrPurgedAtMs(farm).orElseThrow();
     byte[] file = save("a");
     cluster.close();
-    cluster = new TestCluster(Files.createDirectory(directory.resolve("other")), "a", "b", "c");
+    cluster =
+        new TestCluster(time, Files.createDirectory(directory.resolve("other")), "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
 
@@ -111,7 +107,7 @@ class SnapshotsTest {
   @Test
   void restoreMovesATimeInTheFutureToThePresent() throws Exception {
     Scope farm = session("k", 1).key().scope();
-    long nowMs = System.currentTimeMillis();
+    long nowMs = time.runtime().currentTimeMillis();
     UUID request =
         new ClearOrPurgeWatermark(ClearOrPurgeTarget.of(Kind.HTTP, farm), nowMs + 86_400_000)
             .encodeAsNewRequestId();
@@ -124,14 +120,16 @@ class SnapshotsTest {
     restore("b", file.toByteArray());
 
     assertThat(cluster.node("b").table().clearedOrPurgedAtMs(farm).orElseThrow())
-        .isBetween(nowMs, System.currentTimeMillis());
+        .isBetween(nowMs, time.runtime().currentTimeMillis());
   }
 
   @Test
   void restoringBackupKeepsSessionsUsedSinceItWasSaved() throws Exception {
     byte[] file = save("a");
     cluster.farmEndpoint("a").putRecord(session("old", 3));
-    cluster.farmEndpoint("a").putRecord(session("new", System.currentTimeMillis() + 60_000));
+    cluster
+        .farmEndpoint("a")
+        .putRecord(session("new", time.runtime().currentTimeMillis() + 60_000));
     cluster.awaitSessionCountOnAll(4);
     RestoreReport report = restore("a", file);
     assertThat(report.kept()).isEqualTo(1);
@@ -159,9 +157,7 @@ class SnapshotsTest {
     assertThatExceptionOfType(UnusableSnapshotException.class)
         .isThrownBy(() -> restore("b", cut))
         .withMessageContaining("before byte " + cut.length);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> !cluster.hasWarning("b", WarningCode.RESTORE_UNFINISHED));
+    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.RESTORE_UNFINISHED));
     assertThat(cluster.node("a").table().digest(Scope.farm("f1"))).isEqualTo(before);
   }
 
@@ -171,15 +167,11 @@ class SnapshotsTest {
     Entry begin = new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1));
     long unused = cluster.log.commit(EntryCodec.encode(begin));
     for (String name : List.of("a", "b", "c")) {
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(() -> cluster.hasWarning(name, WarningCode.RESTORE_UNFINISHED));
+      time.awaitThat(() -> cluster.hasWarning(name, WarningCode.RESTORE_UNFINISHED));
     }
     assertThat(cluster.node("c").abandonRestore()).isTrue();
     assertThat(cluster.node("c").abandonRestore()).isFalse();
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> !cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED));
     cluster.log.commit(
         EntryCodec.encode(new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1))));
     assertThat(restore("a", file).saved().records()).isEqualTo(2);

@@ -1,11 +1,10 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -22,23 +21,22 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests standby sync, in which followers continuously write replicated records to their local proxy
  * and kernel.
  */
-@Tag("node")
-@Tag("short")
 class StandbySyncTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.materialise =
         new NodeConfig.Materialise(
@@ -68,9 +66,7 @@ class StandbySyncTest {
   }
 
   private void awaitLocalRecordCount(String name, Feed feed, int records) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.endpoint(name, feed).localRecords.size() == records);
+    time.awaitThat(() -> cluster.endpoint(name, feed).localRecords.size() == records);
   }
 
   private FollowedSinks.Sink standbySyncStatus(String name, Feed feed) {
@@ -91,9 +87,7 @@ class StandbySyncTest {
     }
     recentEndpoint("a").putRecord(entry("T", 2, 6));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    time.awaitThat(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     assertThat(standbySyncStatus("b", Feed.RECENT).writes()).isGreaterThan(1);
     assertThat(cluster.node("a").followed().sinks()).as("of the leader").isEmpty();
     assertThat(cluster.node("b").status().warnings())
@@ -103,13 +97,11 @@ class StandbySyncTest {
   @Test
   void standbyReportsLagWhileKernelRejectsXtRecentEntries() throws Exception {
     startWithLeaderA();
-    await().atMost(AWAIT_TIMEOUT).until(() -> recentEndpoint("b").count("wrote") > 0);
+    time.awaitThat(() -> recentEndpoint("b").count("wrote") > 0);
     recentEndpoint("b").refusal = Reason.TABLE_FULL;
     recentEndpoint("b").refusals = 1;
     recentEndpoint("a").putRecord(entry("T", 1, 5));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> sinkStatus("b", Feed.RECENT).state().equals("PARTIAL"));
+    time.awaitThat(() -> sinkStatus("b", Feed.RECENT).state().equals("PARTIAL"));
     // Two more writes ensure that the refusal is recorded, because a write starts only after the
     // previous result is recorded.
     recentEndpoint("a").putRecord(entry("T", 2, 6));
@@ -121,9 +113,7 @@ class StandbySyncTest {
     recentEndpoint("b").refusals = 0;
     recentEndpoint("a").putRecord(entry("T", 4, 8));
     awaitLocalRecordCount("b", Feed.RECENT, 4);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    time.awaitThat(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
   }
 
   @Test
@@ -131,13 +121,13 @@ class StandbySyncTest {
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
-    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
+    time.awaitThat(() -> standbySyncStatus("b", F1).lagEntries() == 0);
     Instant before = sinkStatus("b", F1).lastWrite();
     cluster.farmEndpoint("a").putRecord(session("l", 1));
     awaitLocalRecordCount("b", F1, 2);
     // A follower uses the last write time to distinguish client traffic in its Pound from its own
     // writes.
-    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus("b", F1).lastWrite().isAfter(before));
+    time.awaitThat(() -> sinkStatus("b", F1).lastWrite().isAfter(before));
     assertThat(sinkStatus("b", F1).state()).isEqualTo("VERIFIED");
   }
 
@@ -156,7 +146,7 @@ class StandbySyncTest {
       cluster.farmEndpoint("a").putRecord(session("k" + i, 1));
     }
     awaitLocalRecordCount("b", F1, 50);
-    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() == 0);
+    time.awaitThat(() -> standbySyncStatus("b", F1).lagEntries() == 0);
     cluster.electAndAwaitIngest("b");
     ScopeReport report = sinkStatus("b", F1).lastReports().get(0);
     assertThat(report.applied()).isZero();
@@ -173,9 +163,7 @@ class StandbySyncTest {
     recentEndpoint("a").putRecord(entry("T", 1, 5));
     recentEndpoint("a").putRecord(entry("U", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    time.awaitThat(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     recentEndpoint("b").localRecords.keySet().removeIf(key -> key.scope().equals(Scope.table("T")));
     recentEndpoint("b").orders.clear();
     recentEndpoint("b").emptied.set(Set.of(Scope.table("T")));
@@ -192,9 +180,7 @@ class StandbySyncTest {
     recentEndpoint("a").putRecord(entry("T", 1, 5));
     recentEndpoint("a").putRecord(entry("U", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    time.awaitThat(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     int before = recentEndpoint("b").orders.size();
     recentEndpoint("a").putRecord(entry("U", 2, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 3);
@@ -227,13 +213,11 @@ class StandbySyncTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
     cluster.farmEndpoint("b").putRecord(session("astray", 2));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
     long writes = cluster.farmEndpoint("b").count("write");
     cluster.farmEndpoint("a").putRecord(session("l", 3));
     awaitLocalRecordCount("c", F1, 2);
-    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("b", F1).lagEntries() > 0);
+    time.awaitThat(() -> standbySyncStatus("b", F1).lagEntries() > 0);
     assertThat(standbySyncStatus("b", F1).paused()).contains("traffic");
     assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(writes);
     assertThat(cluster.hasWarning("c", WarningCode.NOT_KEPT_CURRENT)).isFalse();
@@ -247,11 +231,11 @@ class StandbySyncTest {
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.farmEndpoint("a").putRecord(session("l", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").writing.get() == 1);
     cluster.farmEndpoint("b").putRecord(session("astray", 2));
     cluster.farmEndpoint("b").midWriteGate = null;
     gate.complete(null);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").count("fenced") == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").count("fenced") == 1);
     WriteOrder order = cluster.farmEndpoint("b").orders.get(0);
     assertThat(order.fence().why()).as("the reason").contains("traffic").doesNotContain("leader");
   }
@@ -269,7 +253,7 @@ class StandbySyncTest {
     // Standby sync resumes at once for xt_recent tables, but stays paused for the former leader's
     // Pound.
     awaitLocalRecordCount("a", Feed.RECENT, 2);
-    await().atMost(AWAIT_TIMEOUT).until(() -> standbySyncStatus("a", F1).paused() != null);
+    time.awaitThat(() -> standbySyncStatus("a", F1).paused() != null);
     assertThat(standbySyncStatus("a", F1).paused()).contains("was the leader");
     assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(writes);
     awaitLocalRecordCount("c", F1, 2);
@@ -299,7 +283,7 @@ class StandbySyncTest {
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").writing.get() == 1);
     cluster.farmEndpoint("b").gate = null;
     cluster.electAndAwaitIngest("b");
     assertThat(cluster.farmEndpoint("b").events)
@@ -317,9 +301,7 @@ class StandbySyncTest {
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
     assertThat(standbySyncStatus("b", F1).paused()).contains("VIP");
     assertThat(standbySyncStatus("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
   }
@@ -333,9 +315,9 @@ class StandbySyncTest {
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.farmEndpoint("a").putRecord(session("l", 1));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").writing.get() == 1);
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("b").status().role().equals("leader"));
+    time.awaitThat(() -> cluster.node("b").status().role().equals("leader"));
     cluster.awaitState("b", NodeState.WRITING);
     cluster.farmEndpoint("b").midWriteGate = null;
     gate.complete(null);
@@ -363,7 +345,7 @@ class StandbySyncTest {
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").writing.get() == 1);
+    time.awaitThat(() -> cluster.farmEndpoint("b").writing.get() == 1);
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.WRITING);
     cluster.farmEndpoint("b").failures.set(1);
@@ -371,7 +353,7 @@ class StandbySyncTest {
     cluster.farmEndpoint("b").gate = null;
     first.complete(null);
 
-    await().atMost(AWAIT_TIMEOUT).until(() -> sinkStatus("b", F1).failures() == 1);
+    time.awaitThat(() -> sinkStatus("b", F1).failures() == 1);
     assertThat(sinkStatus("b", F1).state()).isEqualTo("WRITING");
     cluster.farmEndpoint("b").midWriteGate = null;
     second.complete(null);
@@ -384,16 +366,14 @@ class StandbySyncTest {
     startWithLeaderA();
     recentEndpoint("a").putRecord(entry("T", 1, 5));
     awaitLocalRecordCount("b", Feed.RECENT, 1);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
+    time.awaitThat(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     recentEndpoint("b").failures.set(1);
     recentEndpoint("a").putRecord(entry("T", 2, 5));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
     assertThat(recentEndpoint("b").orders.get(recentEndpoint("b").orders.size() - 1).scopes())
         .isEmpty();
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.SINK_FAILED));
   }
 
   @Test
@@ -402,7 +382,7 @@ class StandbySyncTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("c", F1, 1);
     cluster.log.isolate("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.node("c").status().quorum());
+    time.awaitThat(() -> !cluster.node("c").status().quorum());
     long writes = cluster.farmEndpoint("c").count("write");
     cluster.farmEndpoint("a").putRecord(session("l", 1));
     awaitLocalRecordCount("b", F1, 2);

@@ -11,6 +11,7 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
@@ -27,13 +28,24 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
-/** A cluster of nodes on a {@link LoopbackCluster}, with fake proxies and fake IP addresses. */
+/**
+ * A cluster of nodes on a {@link LoopbackCluster}, with fake proxies and fake IP addresses. It runs
+ * on virtual time with the product's timers, or on real time with shorter ones.
+ */
 public final class TestCluster implements AutoCloseable {
   public static final Duration AWAIT_TIMEOUT = Duration.ofSeconds(30);
+
+  /**
+   * How long a test on virtual time watches for an unwanted event: two pauses between handovers.
+   */
+  public static final Duration SETTLE_TIME = NodeTuning.defaults().transferPause().multipliedBy(2);
+
   public static final Feed F1 = Feed.farm("f1");
   static final Feed F2 = Feed.farm("f2");
 
@@ -41,6 +53,26 @@ public final class TestCluster implements AutoCloseable {
    * Keeps the leader that a test chose. On a busy host, class loading alone can stall it for 1.5 s.
    */
   private static final Duration NEVER_STALLED = Duration.ofDays(1);
+
+  private static final NodeTuning REAL_TIME_TUNING =
+      new NodeTuning(
+          /* vipPollInterval= */ Duration.ofMillis(20),
+          /* vipSettleTime= */ Duration.ofMillis(1),
+          /* transferPause= */ Duration.ofMillis(100),
+          /* memberStatusInterval= */ Duration.ofMillis(20),
+          /* memberStatusMaxAge= */ Duration.ofMillis(60),
+          /* sinkRetry= */ Duration.ofMillis(10),
+          /* sinkRetryMax= */ Duration.ofMillis(50),
+          /* proposeRetry= */ Duration.ofMillis(5),
+          /* proposeRetryMax= */ Duration.ofMillis(50),
+          /* writeTimeout= */ Duration.ofSeconds(30),
+          /* drainTimeout= */ Duration.ofMillis(500),
+          /* barrierTimeout= */ Duration.ofSeconds(3),
+          /* commandTimeout= */ Duration.ofSeconds(10),
+          /* trackFileInterval= */ Duration.ofMillis(50),
+          /* probeInterval= */ Duration.ofMillis(60),
+          /* minStallTime= */ NEVER_STALLED,
+          NodeTuning.MAX_RECORD_BYTES);
 
   public final LoopbackCluster log;
   public final Map<String, SyncNode> nodes = new HashMap<>();
@@ -50,6 +82,10 @@ public final class TestCluster implements AutoCloseable {
   /** The IP addresses assigned to each host, by member name. */
   public final Map<String, Set<InetAddress>> addresses = new HashMap<>();
 
+  /** Null on real time. */
+  private final @Nullable VirtualTime time;
+
+  private final NodeTuning baseTuning;
   private final Path directory;
   public List<Feed> feeds = List.of(F1);
   public List<Kind> order = List.of(Kind.HTTP, Kind.RECENT);
@@ -71,7 +107,10 @@ public final class TestCluster implements AutoCloseable {
   public List<InetAddress> vip = List.of();
   public Function<String, NodeConfig.Probes> probes = name -> NodeConfig.Probes.NONE;
   boolean usesTrackFile = true;
-  NodeTuning tuning = tuning();
+  Duration vipPollInterval;
+  Duration transferPause;
+  Duration probeInterval;
+  long maxRecordBytes = NodeTuning.MAX_RECORD_BYTES;
   boolean follow;
   boolean usesNotifyFifo;
   Duration holdDown = Duration.ofMillis(60);
@@ -82,120 +121,56 @@ public final class TestCluster implements AutoCloseable {
   public NodeConfig.Materialise materialise = NodeConfig.Materialise.ON_PROMOTION;
   public NodeConfig.Limits limits = new NodeConfig.Limits(1_000_000, 1_000_000);
 
+  /** Creates a cluster on real time, for tests with real sockets, FIFOs, endpoints or services. */
   public TestCluster(Path directory, String... names) {
+    this(null, directory, names);
+  }
+
+  /** Creates a cluster in which each start of a member creates a simulated process. */
+  public TestCluster(@Nullable VirtualTime time, Path directory, String... names) {
+    this.time = time;
+    this.baseTuning = time == null ? REAL_TIME_TUNING : NodeTuning.defaults();
+    this.vipPollInterval = baseTuning.vipPollInterval();
+    this.transferPause = baseTuning.transferPause();
+    this.probeInterval = baseTuning.probeInterval();
     this.directory = directory;
     this.log = new LoopbackCluster(directory, names);
     for (String name : names) {
-      hosts.put(name, new ScriptedEndpoint.Host(MemberRuntime.system()));
+      hosts.put(name, new ScriptedEndpoint.Host(newRuntime("proxies of " + name)));
       addresses.put(name, ConcurrentHashMap.newKeySet());
     }
   }
 
-  /** Returns timing settings that are short enough for tests. */
-  public static NodeTuning tuning() {
-    return tuning(Duration.ofMillis(100));
+  private MemberRuntime newRuntime(String name) {
+    return time == null ? MemberRuntime.system() : time.simulator().newProcess(name);
   }
 
-  static NodeTuning tuning(Duration transferPause) {
-    return tuning(transferPause, Duration.ofMillis(60));
+  private void awaitThat(Callable<Boolean> condition) {
+    if (time == null) {
+      await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(2)).until(condition);
+    } else {
+      time.awaitThat(condition);
+    }
   }
 
-  /** Returns test timing settings with the given maximum age of a member status message. */
-  static NodeTuning tuningWithStatusMaxAge(Duration statusMaxAge) {
-    return tuning(Duration.ofMillis(100), statusMaxAge);
-  }
-
-  private static NodeTuning tuning(Duration transferPause, Duration statusMaxAge) {
-    return tuning(transferPause, statusMaxAge, Duration.ofSeconds(10), NodeTuning.MAX_RECORD_BYTES);
-  }
-
-  /** Returns test timing settings in which operator commands time out after 100 ms. */
-  static NodeTuning tuningWithShortCommandTimeout() {
-    return tuning(
-        Duration.ofMillis(100),
-        Duration.ofMillis(60),
-        Duration.ofMillis(100),
-        NodeTuning.MAX_RECORD_BYTES);
-  }
-
-  static NodeTuning tuningWithMaxRecordBytes(long bytes) {
-    return tuning(Duration.ofMillis(100), Duration.ofMillis(60), Duration.ofSeconds(10), bytes);
-  }
-
-  /** Returns test timing settings in which only a handover sends probes. */
-  static NodeTuning tuningWithoutPeriodicProbes() {
-    return tuning(
-        Duration.ofMillis(20),
-        Duration.ofDays(1),
-        NEVER_STALLED,
-        Duration.ofMillis(100),
-        Duration.ofMillis(60),
-        Duration.ofSeconds(10),
-        NodeTuning.MAX_RECORD_BYTES);
-  }
-
-  /**
-   * Returns test timing settings in which a stalled leader hands over, as it does in production.
-   */
-  static NodeTuning tuningWithStallDetection() {
-    return tuning(
-        Duration.ofMillis(20),
-        Duration.ofMillis(60),
-        NodeTuning.defaults().minStallTime(),
-        Duration.ofMillis(100),
-        Duration.ofMillis(60),
-        Duration.ofSeconds(10),
-        NodeTuning.MAX_RECORD_BYTES);
-  }
-
-  static NodeTuning tuningWithVipPollInterval(Duration interval) {
-    return tuning(
-        interval,
-        Duration.ofMillis(60),
-        NEVER_STALLED,
-        Duration.ofMillis(100),
-        Duration.ofMillis(60),
-        Duration.ofSeconds(10),
-        NodeTuning.MAX_RECORD_BYTES);
-  }
-
-  private static NodeTuning tuning(
-      Duration transferPause, Duration statusMaxAge, Duration commandTimeout, long maxRecordBytes) {
-    return tuning(
-        Duration.ofMillis(20),
-        Duration.ofMillis(60),
-        NEVER_STALLED,
-        transferPause,
-        statusMaxAge,
-        commandTimeout,
-        maxRecordBytes);
-  }
-
-  private static NodeTuning tuning(
-      Duration vipPollInterval,
-      Duration probeInterval,
-      Duration minStallTime,
-      Duration transferPause,
-      Duration statusMaxAge,
-      Duration commandTimeout,
-      long maxRecordBytes) {
+  private NodeTuning tuning() {
     return new NodeTuning(
         vipPollInterval,
-        Duration.ofMillis(1),
+        baseTuning.vipSettleTime(),
         transferPause,
-        Duration.ofMillis(20),
-        statusMaxAge,
-        Duration.ofMillis(10),
-        Duration.ofMillis(50),
-        Duration.ofMillis(5),
-        Duration.ofMillis(50),
-        Duration.ofSeconds(30),
-        Duration.ofMillis(500),
-        Duration.ofSeconds(3),
-        commandTimeout,
-        Duration.ofMillis(50),
+        baseTuning.memberStatusInterval(),
+        baseTuning.memberStatusMaxAge(),
+        baseTuning.sinkRetry(),
+        baseTuning.sinkRetryMax(),
+        baseTuning.proposeRetry(),
+        baseTuning.proposeRetryMax(),
+        baseTuning.writeTimeout(),
+        baseTuning.drainTimeout(),
+        baseTuning.barrierTimeout(),
+        baseTuning.commandTimeout(),
+        baseTuning.trackFileInterval(),
         probeInterval,
-        minStallTime,
+        baseTuning.minStallTime(),
         maxRecordBytes);
   }
 
@@ -254,15 +229,16 @@ public final class TestCluster implements AutoCloseable {
   }
 
   public SyncNode start(String name) throws LogRefusedException {
-    LoopbackLog own = log.log(name);
+    MemberRuntime runtime = newRuntime(name);
+    LoopbackLog own = log.log(runtime, name);
     SyncNode node =
         new SyncNode(
-            MemberRuntime.system(),
+            runtime,
             config(name),
             own,
             name.startsWith("w") ? List.of() : endpoints.apply(name),
             services.apply(name),
-            tuning,
+            tuning(),
             network.apply(name));
     node.start();
     logs.put(name, own);
@@ -291,15 +267,12 @@ public final class TestCluster implements AutoCloseable {
 
   /** Waits for the status message by which the other members judge the named one. */
   void awaitPublishedReadiness(String name, Predicate<MemberReadiness> condition) {
-    await("the published readiness of " + name)
-        .atMost(AWAIT_TIMEOUT)
-        .pollInterval(Duration.ofMillis(2))
-        .until(
-            () ->
-                logs.get(name).members().stream()
-                    .filter(member -> member.name().equals(name))
-                    .map(member -> MemberStatusCodec.decode(member.notice()))
-                    .anyMatch(message -> message != null && condition.test(message.readiness())));
+    awaitThat(
+        () ->
+            logs.get(name).members().stream()
+                .filter(member -> member.name().equals(name))
+                .map(member -> MemberStatusCodec.decode(member.notice()))
+                .anyMatch(message -> message != null && condition.test(message.readiness())));
   }
 
   public SyncNode node(String name) {
@@ -311,7 +284,7 @@ public final class TestCluster implements AutoCloseable {
    */
   ScriptedEndpoint endpoint(String name, Feed feed) {
     if (hosts.get(name).latest(feed) == null) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> hosts.get(name).latest(feed) != null);
+      awaitThat(() -> hosts.get(name).latest(feed) != null);
     }
     return hosts.get(name).latest(feed);
   }
@@ -321,10 +294,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   public void awaitState(String name, NodeState state) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .pollInterval(Duration.ofMillis(2))
-        .until(() -> node(name).status().state() == state);
+    awaitThat(() -> node(name).status().state() == state);
   }
 
   /** Elects a member and waits until it replicates local changes. */
@@ -334,10 +304,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   public void awaitSessionCount(String name, int sessions) {
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .pollInterval(Duration.ofMillis(2))
-        .until(() -> node(name).table().count(Kind.HTTP) == sessions);
+    awaitThat(() -> node(name).table().count(Kind.HTTP) == sessions);
   }
 
   public void awaitSessionCountOnAll(int sessions) {

@@ -1,19 +1,15 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.util.List;
 import java.util.Set;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
@@ -30,9 +26,8 @@ class UnwrittenRecordsTest extends PromotionFixture {
 
   private String trackValueReason(String name) {
     NodeStatus.AddressStatus addressStatus =
-        await()
-            .atMost(AWAIT_TIMEOUT)
-            .until(() -> cluster.node(name).status().address(), status -> status.track() == 100);
+        time.awaitValue(
+            () -> cluster.node(name).status().address(), status -> status.track() == 100);
     return addressStatus.trackWhy();
   }
 
@@ -42,20 +37,18 @@ class UnwrittenRecordsTest extends PromotionFixture {
     leadWithSession();
     assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
 
-    cluster.node("a").execute(new Operation.StopFeed(F2)).get(10, TimeUnit.SECONDS);
-    cluster.node("a").execute(new Operation.StopFeed(F1)).get(10, TimeUnit.SECONDS);
+    time.await(cluster.node("a").execute(new Operation.StopFeed(F2)));
+    time.await(cluster.node("a").execute(new Operation.StopFeed(F1)));
     for (String name : List.of("a", "b", "c")) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning(name, WarningCode.NOT_WRITTEN));
+      time.awaitThat(() -> cluster.hasWarning(name, WarningCode.NOT_WRITTEN));
     }
     cluster.electAndAwaitIngest("b");
     assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
     assertThat(trackValueReason("b")).contains("1 record of http f1", "stopped");
 
-    cluster.node("a").execute(new Operation.StartFeed(F1)).get(10, TimeUnit.SECONDS);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> trackValueReason("b").endsWith("finished its promotion"));
+    time.await(cluster.node("a").execute(new Operation.StartFeed(F1)));
+    time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
+    time.awaitThat(() -> trackValueReason("b").endsWith("finished its promotion"));
     assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
   }
 
@@ -69,7 +62,6 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  @Tag("node")
   void doesNotWarnIfSessionsAreWrittenToXtRecentInsteadOfPound() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT);
@@ -80,7 +72,6 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  @Tag("node")
   void warnsAboutRecordsOfAFarmThatIsNotConfiguredLocally() throws Exception {
     cluster.start("a");
     cluster.start("b");

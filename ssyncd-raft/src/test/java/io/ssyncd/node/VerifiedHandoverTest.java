@@ -11,7 +11,6 @@ import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.NodeConfig.Probe;
-import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
@@ -58,7 +57,7 @@ class VerifiedHandoverTest {
   private final Set<String> failingOnVip = ConcurrentHashMap.newKeySet();
   private volatile String holder = "";
   private boolean probesStandbys = true;
-  private NodeTuning tuning = TestCluster.tuning();
+  private boolean probesPeriodically = true;
   private List<String> probeNames = List.of("web", "down");
   private List<ClusterService> servicesOfA = List.of();
   private final AtomicInteger failingResponses = new AtomicInteger();
@@ -79,7 +78,9 @@ class VerifiedHandoverTest {
         });
     server.start();
     cluster = new TestCluster(directory, names);
-    cluster.tuning = tuning;
+    if (!probesPeriodically) {
+      cluster.probeInterval = Duration.ofDays(1);
+    }
     cluster.vip = List.of(vip);
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.holdDown = Duration.ofSeconds(30);
@@ -339,7 +340,7 @@ class VerifiedHandoverTest {
 
   @Test
   void aProbeThatFailsOnceBeforeTheHandoverStillCounts() throws Exception {
-    tuning = TestCluster.tuningWithoutPeriodicProbes();
+    probesPeriodically = false;
     start(true, "a", "b", "c");
     failingOnVip.add("b");
     failingResponses.set(2);
@@ -378,7 +379,7 @@ class VerifiedHandoverTest {
 
   @Test
   void aProbeCountsForTheRestOfADrill() throws Exception {
-    tuning = TestCluster.tuningWithoutPeriodicProbes();
+    probesPeriodically = false;
     start(true, "a", "b", "c");
     failingOnVip.add("c");
     // This makes the drill pause before it probes for c, so that a's probes can break just then.

@@ -1,10 +1,10 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,16 +13,16 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Tests the values in keepalived's track file during a change of leader. The test moves the VIP as
  * keepalived would.
  */
-@Tag("node")
 class VipHandoverTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
   private InetAddress vip;
@@ -30,12 +30,12 @@ class VipHandoverTest {
   @BeforeEach
   void startWithMemberAServing() throws Exception {
     vip = InetAddress.getByName("10.99.0.1");
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.vip = List.of(vip);
     cluster.gate = NodeConfig.Gate.STRICT;
     cluster.deadline = Duration.ofMinutes(1);
     cluster.holdDown = Duration.ofHours(1);
-    cluster.tuning = TestCluster.tuningWithStallDetection();
+
     cluster.startAll();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
@@ -52,7 +52,7 @@ class VipHandoverTest {
   }
 
   private void awaitTrack(String name, String value) {
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue(name).equals(value));
+    time.awaitThat(() -> cluster.readTrackValue(name).equals(value));
   }
 
   private void moveVip(String from, String to) {
@@ -74,8 +74,9 @@ class VipHandoverTest {
     CompletableFuture<Void> writes = new CompletableFuture<>();
     cluster.farmEndpoint("b").gate = writes;
     cluster.farmEndpoint("c").gate = writes;
-    CompletableFuture<Void> stopped = CompletableFuture.runAsync(cluster.node("a")::close);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
+    CompletableFuture<Void> stopped =
+        CompletableFuture.runAsync(cluster.node("a")::close, time.runtime().newLoop("stop"));
+    time.awaitThat(() -> !cluster.log.transfers().isEmpty());
     String successor = cluster.log.transfers().get(0);
     cluster.awaitState(successor, NodeState.WRITING);
     awaitTrack("a", "50");
@@ -84,13 +85,13 @@ class VipHandoverTest {
     // Every real leadership transfer has a moment without a leader. The stopping member must keep
     // waiting through it.
     cluster.log.depose();
-    await().during(Duration.ofMillis(300)).until(() -> !stopped.isDone());
+    time.assertHoldsFor(Duration.ofMillis(300), () -> !stopped.isDone());
     cluster.log.elect(successor);
 
     writes.complete(null);
     awaitTrack(successor, "100");
     moveVip("a", successor);
-    stopped.get();
+    time.await(stopped);
     assertThat(cluster.readTrackValue("a")).isEqualTo("-254");
     assertThat(directory.resolve("track/a.alive")).doesNotExist();
   }
@@ -99,7 +100,7 @@ class VipHandoverTest {
   void leadershipReturnsToHealthyVipHolderAfterUnplannedElection() {
     cluster.logs.get("b").electAfterTimeouts();
     cluster.log.elect("b");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().equals(List.of("a")));
+    time.awaitThat(() -> cluster.log.transfers().equals(List.of("a")));
     cluster.awaitState("a", NodeState.INGESTING);
     awaitTrack("a", "100");
   }
@@ -110,6 +111,7 @@ class VipHandoverTest {
     cluster.log.crash("a");
     cluster.log.elect("b");
     awaitTrack("b", "100");
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -121,25 +123,22 @@ class VipHandoverTest {
       awaitTrack("a", "-50");
       assertThat(cluster.log.leader()).isNotEqualTo("a");
       awaitTrack(cluster.log.leader(), "100");
-      await().atMost(AWAIT_TIMEOUT).until(() -> readinessOfA(MemberReadiness.DAEMON).isProblem());
+      time.awaitThat(() -> readinessOfA(MemberReadiness.DAEMON).isProblem());
       moveVip("a", cluster.log.leader());
     } finally {
       gate.complete(null);
     }
     awaitTrack("a", "-254");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !readinessOfA(MemberReadiness.DAEMON).isProblem());
+    time.awaitThat(() -> !readinessOfA(MemberReadiness.DAEMON).isProblem());
   }
 
   @Test
   void aMemberIsNotReadyWhileItsTrackFileCannotBeWritten() throws Exception {
     Path obstacle = directory.resolve("track/.a.next");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .ignoreExceptions()
-        .until(() -> Files.createDirectory(obstacle) != null);
-    await().atMost(AWAIT_TIMEOUT).until(() -> readinessOfA(MemberReadiness.VIP).isProblem());
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
+    Files.createDirectory(obstacle);
+    time.awaitThat(() -> readinessOfA(MemberReadiness.VIP).isProblem());
+    time.awaitThat(() -> !cluster.log.transfers().isEmpty());
     Files.delete(obstacle);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !readinessOfA(MemberReadiness.VIP).isProblem());
+    time.awaitThat(() -> !readinessOfA(MemberReadiness.VIP).isProblem());
   }
 }

@@ -1,9 +1,9 @@
 package io.ssyncd.node;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;
 import java.util.Set;
@@ -11,18 +11,18 @@ import java.util.concurrent.ExecutionException;
 import org.assertj.core.api.Assertions;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-@Tag("node")
 class WitnessTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void startCluster() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "w");
+    cluster = new TestCluster(time, directory, "a", "b", "w");
     cluster.startAll();
   }
 
@@ -34,7 +34,7 @@ class WitnessTest {
   @Test
   void electedWitnessHandsOverLeadershipWithoutReplicating() {
     cluster.log.elect("w");
-    await().atMost(AWAIT_TIMEOUT).until(() -> !"w".equals(cluster.log.leader()));
+    time.awaitThat(() -> !"w".equals(cluster.log.leader()));
     cluster.awaitState(cluster.log.leader(), NodeState.INGESTING);
     cluster.awaitState("w", NodeState.FOLLOWER);
     assertThat(cluster.hosts.get("w").opened).isEmpty();
@@ -45,9 +45,9 @@ class WitnessTest {
   @Test
   void witnessDoesNotChooseThePreviousLeaderAsSuccessor() {
     cluster.electAndAwaitIngest("a");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.node("w").status().members().get(0).appliedIndex() != null);
+    // Both balancers must be known as ready, so that only the previous leadership separates them.
+    time.runFor(SETTLE_TIME);
+    assertThat(cluster.node("w").status().warnings()).isEmpty();
     cluster.log.elect("w");
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("b");
@@ -57,25 +57,23 @@ class WitnessTest {
   void witnessRetriesAFailedLeadershipTransfer() {
     cluster.log.refuseTransfers(true);
     cluster.log.elect("w");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 2);
+    time.awaitThat(() -> cluster.log.transfers().size() >= 2);
     cluster.log.refuseTransfers(false);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !"w".equals(cluster.log.leader()));
+    time.awaitThat(() -> !"w".equals(cluster.log.leader()));
   }
 
   @Test
   void witnessRejectsWritesAndCannotBeATransferTarget() throws Exception {
     WriteReport report =
-        cluster
-            .node("w")
-            .write(new WriteRequest(Set.of(Kind.HTTP), null, false, true, false))
-            .get();
+        time.await(
+            cluster.node("w").write(new WriteRequest(Set.of(Kind.HTTP), null, false, true, false)));
     assertThat(report.result()).isEqualTo(WriteReport.Result.REFUSED);
     assertThat(report.errors().get(0)).contains("witness");
     cluster.electAndAwaitIngest("a");
     Assertions.assertThatExceptionOfType(ExecutionException.class)
-        .isThrownBy(() -> cluster.node("a").transfer("w").get())
+        .isThrownBy(() -> time.await(cluster.node("a").transfer("w")))
         .withCauseInstanceOf(IllegalArgumentException.class);
-    cluster.node("a").transfer(null).get();
+    time.await(cluster.node("a").transfer(null));
     cluster.awaitState("b", NodeState.INGESTING);
   }
 }

@@ -1,31 +1,31 @@
 package io.ssyncd.node.ingest;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Mutation;
 import java.nio.file.Path;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class RecordImportTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void createCluster() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
   }
 
   @AfterEach
@@ -34,7 +34,7 @@ class RecordImportTest {
   }
 
   private RecordImport begin(String member) throws Exception {
-    return cluster.node(member).beginImport("import of a test").get();
+    return time.await(cluster.node(member).beginImport("import of a test"));
   }
 
   @Test
@@ -45,7 +45,7 @@ class RecordImportTest {
       for (int i = 0; i < 5_000; i++) {
         assertThat(recordImport.offer(new Mutation.Put(session("k" + i, 1)))).isTrue();
       }
-      recordImport.committed().get();
+      time.await(recordImport.committed());
       assertThat(recordImport.isOver()).isFalse();
       assertThat(cluster.node("a").table().counts().values()).containsExactly(5_000);
       cluster.awaitSessionCountOnAll(5_000);
@@ -69,9 +69,9 @@ class RecordImportTest {
     cluster.electAndAwaitIngest("a");
     try (RecordImport recordImport = begin("a")) {
       cluster.electAndAwaitIngest("b");
-      await().atMost(AWAIT_TIMEOUT).until(recordImport::isOver);
+      time.awaitThat(recordImport::isOver);
       assertThat(recordImport.offer(new Mutation.Put(session("late", 1)))).isFalse();
-      recordImport.committed().get();
+      time.await(recordImport.committed());
     }
     try (RecordImport recordImport = begin("b")) {
       assertThat(recordImport.offer(new Mutation.Put(session("k", 1)))).isTrue();
@@ -88,13 +88,12 @@ class RecordImportTest {
       for (int i = 0; i < 5; i++) {
         recordImport.offer(new Mutation.Put(session("k" + i, 1)));
       }
-      recordImport.committed().get();
+      time.await(recordImport.committed());
       assertThat(recordImport.refused()).isEqualTo(2);
     }
   }
 
   @Test
-  @Tag("node")
   void appliesBackpressureWhenTheLogCannotKeepUp() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
@@ -108,9 +107,7 @@ class RecordImportTest {
       assertThat(taken).isGreaterThanOrEqualTo(QueuedRecordImport.MAX_PENDING);
       assertThat(recordImport.offer(new Mutation.Put(session("one more", 1)))).isFalse();
       cluster.log.releaseProposals("a");
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(() -> recordImport.offer(new Mutation.Put(session("one more", 1))));
+      time.awaitThat(() -> recordImport.offer(new Mutation.Put(session("one more", 1))));
       cluster.awaitSessionCountOnAll(taken + 1);
     }
   }

@@ -1,27 +1,29 @@
 package io.ssyncd.node.members;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.runtime.VirtualTime;
 import java.nio.file.Path;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class ClusterMemberViewTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
 
   @BeforeEach
   void startCluster() throws Exception {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
   }
@@ -35,8 +37,9 @@ class ClusterMemberViewTest {
   void statusShowsAllMembersInSyncAfterSessionIsReplicated() {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
+    time.runFor(NodeTuning.defaults().memberStatusMaxAge());
     for (String name : cluster.nodes.keySet()) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node(name).status().inSync());
+      assertThat(cluster.node(name).status().inSync()).isTrue();
       NodeStatus status = cluster.node(name).status();
       assertThat(status.members()).hasSize(3);
       assertThat(status.members())
@@ -56,28 +59,22 @@ class ClusterMemberViewTest {
     for (int i = 0; i < 5; i++) {
       int n = i;
       cluster.farmEndpoint("a").putRecord(session("k" + n, n));
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .until(() -> cluster.node("a").table().get(session("k" + n, 0).key()) != null);
+      time.awaitThat(() -> cluster.node("a").table().get(session("k" + n, 0).key()) != null);
     }
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNREACHABLE));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(
-            () -> {
-              NodeStatus.MemberStatus c = cluster.node("a").status().members().get(2);
-              assertThat(c.name()).isEqualTo("c");
-              assertThat(c.reachable()).isFalse();
-              assertThat(c.lagEntries()).isGreaterThanOrEqualTo(5);
-              assertThat(c.lagMs()).isPositive();
-            });
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNREACHABLE));
+    time.awaitAsserted(
+        () -> {
+          NodeStatus.MemberStatus c = cluster.node("a").status().members().get(2);
+          assertThat(c.name()).isEqualTo("c");
+          assertThat(c.reachable()).isFalse();
+          assertThat(c.lagEntries()).isGreaterThanOrEqualTo(5);
+          assertThat(c.lagMs()).isPositive();
+        });
     assertThat(cluster.node("a").status().inSync()).isFalse();
     assertThat(cluster.node("c").status().quorum()).isFalse();
     assertThat(cluster.hasWarning("c", WarningCode.NO_QUORUM)).isTrue();
     cluster.log.heal("c");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.node("a").status().inSync());
+    time.awaitThat(() -> cluster.node("a").status().inSync());
   }
 
   @Test
@@ -85,23 +82,15 @@ class ClusterMemberViewTest {
     cluster.farmEndpoint("a").digest = Optional.of("one");
     cluster.farmEndpoint("b").digest = Optional.of("two");
     cluster.farmEndpoint("c").digest = Optional.of("one");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(cluster.node("c").status().warnings())
-                    .singleElement()
-                    .satisfies(
-                        warning ->
-                            assertThat(warning.text())
-                                .contains("farm f1")
-                                .contains("a, c versus b")));
+    time.awaitThat(() -> cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
+    time.awaitAsserted(
+        () ->
+            assertThat(cluster.node("c").status().warnings())
+                .singleElement()
+                .satisfies(
+                    warning ->
+                        assertThat(warning.text()).contains("farm f1").contains("a, c versus b")));
     cluster.farmEndpoint("b").digest = Optional.of("one");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> !cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
+    time.awaitThat(() -> !cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
   }
 }

@@ -1,23 +1,22 @@
 package io.ssyncd.node.vip;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
+import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Follows the findings about keepalived through the status messages and the leadership policy. */
@@ -25,13 +24,14 @@ class KeepalivedCheckClusterTest {
   private static final InetAddress VIP = RecordedKeepalived.ip("10.0.0.100");
   private static final List<String> NAMES = List.of("a", "b", "c");
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   private final Map<String, RecordedKeepalived> hosts = new HashMap<>();
   @TempDir Path directory;
   private TestCluster cluster;
 
   @BeforeEach
   void configure() {
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.vip = List.of(VIP);
     cluster.network = hosts::get;
     for (String name : NAMES) {
@@ -58,10 +58,8 @@ class KeepalivedCheckClusterTest {
 
   private void awaitOnAllMembers(String text) {
     for (String name : NAMES) {
-      await()
-          .atMost(AWAIT_TIMEOUT)
-          .untilAsserted(
-              () -> assertThat(warnings(name)).anyMatch(each -> each.text().contains(text)));
+      time.awaitAsserted(
+          () -> assertThat(warnings(name)).anyMatch(each -> each.text().contains(text)));
     }
   }
 
@@ -74,9 +72,8 @@ class KeepalivedCheckClusterTest {
     hosts.get("a").reload(dumpOf("a").replace("ID = 51", "ID = 15"));
     startWithMemberAServing();
     awaitOnAllMembers("keepalived on a has router ID 15 with 10.0.0.100, but b has router ID 51");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> warnings("b").stream().noneMatch(each -> each.code().equals("not-ready")));
+    time.awaitThat(() -> warnings("b").stream().noneMatch(each -> each.code().equals("not-ready")));
+    time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -96,16 +93,13 @@ class KeepalivedCheckClusterTest {
     hosts.get("b").reload(null);
     startWithMemberAServing();
     awaitOnAllMembers("The configuration of keepalived on b is unchecked: no dump.");
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .untilAsserted(
-            () ->
-                assertThat(warnings("a"))
-                    .noneMatch(each -> WarningCatalogue.severityOf(each).makesMemberUnhealthy()));
+    time.awaitAsserted(
+        () ->
+            assertThat(warnings("a"))
+                .noneMatch(each -> WarningCatalogue.severityOf(each).makesMemberUnhealthy()));
   }
 
   @Test
-  @Tag("keepalived")
   void leaderThatStillServesHandsOverOnlyToACheckedStandby() throws Exception {
     hosts.get("b").reload(null);
     hosts.get("c").reload(null);
@@ -117,13 +111,10 @@ class KeepalivedCheckClusterTest {
             dumpOf("a")
                 .replace("Preempt = enabled", "Preempt = enabled\n   Preempt delay = 30 secs"));
     awaitOnAllMembers("has a preempt_delay");
-    await()
-        .during(Duration.ofSeconds(2))
-        .atMost(AWAIT_TIMEOUT)
-        .until(() -> cluster.log.transfers().isEmpty());
+    time.assertHoldsFor(SETTLE_TIME, () -> cluster.log.transfers().isEmpty());
 
     hosts.get("c").reload(dumpOf("c"));
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.log.transfers().isEmpty());
+    time.awaitThat(() -> !cluster.log.transfers().isEmpty());
     assertThat(cluster.log.transfers()).startsWith("c");
   }
 }

@@ -1,9 +1,7 @@
 package io.ssyncd.node.vip;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
-import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.node.NodeConfig;
@@ -11,8 +9,10 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.UntrustedWriteAccessTest;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.VirtualTime;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -20,9 +20,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class TrackFileTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
 
   @Test
@@ -41,21 +43,19 @@ class TrackFileTest {
 
   @Test
   void newLeaderRaisesVrrpPriorityAfterRestoringSessions() throws Exception {
-    try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
+    try (TestCluster cluster = new TestCluster(time, directory, "a", "b", "c")) {
       CompletableFuture<Void> gate = new CompletableFuture<>();
       cluster.hosts.get("a").prepare(TestCluster.F1).gate = gate;
       cluster.startAll();
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("0"));
       cluster.log.elect("a");
       cluster.awaitState("a", NodeState.WRITING);
-      await()
-          .during(java.time.Duration.ofMillis(150))
-          .until(() -> cluster.readTrackValue("a").equals("0"));
+      time.assertHoldsFor(Duration.ofSeconds(3), () -> cluster.readTrackValue("a").equals("0"));
       gate.complete(null);
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
       cluster.electAndAwaitIngest("b");
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("0"));
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("0"));
+      time.awaitThat(() -> cluster.readTrackValue("b").equals("100"));
       cluster.stop("b");
       assertThat(cluster.readTrackValue("b")).isEqualTo("0");
     }
@@ -63,12 +63,12 @@ class TrackFileTest {
 
   @Test
   void strictModeBlocksVipUntilLeaderHasRestoredSessions() throws Exception {
-    try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
+    try (TestCluster cluster = new TestCluster(time, directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       cluster.startAll();
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-254"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("-254"));
       cluster.electAndAwaitIngest("a");
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
       assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
       cluster.stop("a");
       assertThat(cluster.readTrackValue("a")).as("0 would leave it eligible").isEqualTo("-254");
@@ -78,14 +78,14 @@ class TrackFileTest {
 
   @Test
   void restoresAnOverwrittenOrDeletedTrackFile() throws Exception {
-    try (TestCluster cluster = new TestCluster(directory, "a")) {
+    try (TestCluster cluster = new TestCluster(time, directory, "a")) {
       cluster.startAll();
       cluster.electAndAwaitIngest("a");
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
       Files.writeString(cluster.trackFile("a"), "0\n");
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
       Files.delete(cluster.trackFile("a"));
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
+      time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
     }
   }
 
@@ -200,7 +200,7 @@ class TrackFileTest {
   /** keepalived would treat a leftover value in the track file as the state of the new process. */
   @Test
   void startupOverwritesTrackFileLeftByPreviousDaemon() throws Exception {
-    try (TestCluster cluster = new TestCluster(directory, "a", "b", "c")) {
+    try (TestCluster cluster = new TestCluster(time, directory, "a", "b", "c")) {
       cluster.gate = NodeConfig.Gate.STRICT;
       Files.createDirectories(cluster.trackFile("a").getParent());
       Files.writeString(cluster.trackFile("a"), "0\n");

@@ -1,13 +1,12 @@
 package io.ssyncd.node.vip;
 
-import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.net.SocketException;
 import java.nio.file.Path;
@@ -16,9 +15,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 class VipTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
   InetAddress vip;
@@ -26,7 +27,7 @@ class VipTest {
   @BeforeEach
   void startCluster() throws Exception {
     vip = InetAddress.getByName("10.99.0.1");
-    cluster = new TestCluster(directory, "a", "b", "c");
+    cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.vip = List.of(vip);
     cluster.startAll();
   }
@@ -40,13 +41,13 @@ class VipTest {
   void leaderStartsReplicatingOnlyOnceItHoldsVip() {
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("100"));
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
     assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "wrote");
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
     assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
   }
 
@@ -58,12 +59,12 @@ class VipTest {
     assertThat(cluster.hasWarning("a", WarningCode.VIP_TWICE)).isFalse();
     cluster.addresses.get("c").add(vip);
     for (String each : List.of("a", "b", "c")) {
-      await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning(each, WarningCode.VIP_TWICE));
+      time.awaitThat(() -> cluster.hasWarning(each, WarningCode.VIP_TWICE));
     }
     assertThat(cluster.node("b").status().warnings())
         .anyMatch(warning -> warning.text().contains("a and c"));
     cluster.addresses.get("c").clear();
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("a", WarningCode.VIP_TWICE));
+    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.VIP_TWICE));
   }
 
   @Test
@@ -100,7 +101,7 @@ class VipTest {
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("b").add(vip);
     cluster.log.elect("a");
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 3);
+    time.awaitThat(() -> cluster.log.transfers().size() >= 3);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
     cluster.log.refuseTransfers(false);
     cluster.awaitState("b", NodeState.INGESTING);
@@ -111,18 +112,11 @@ class VipTest {
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
     cluster.addresses.get("c").add(vip);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .until(
-            () -> {
-              cluster.node("a").transfer(null).get();
-              return "c".equals(cluster.log.leader()) || resetTo("a");
-            });
-  }
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_TWICE));
 
-  private boolean resetTo(String name) {
-    cluster.log.elect(name);
-    return false;
+    time.await(cluster.node("a").transfer(null));
+
+    assertThat(cluster.log.leader()).isEqualTo("c");
   }
 
   @Test
