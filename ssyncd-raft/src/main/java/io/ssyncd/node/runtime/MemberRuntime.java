@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.Lock;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -17,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A thread must also block through this interface, because a simulation runs one thread at a
  * time and must know when that thread waits. For the same reason, a thread must hold no lock while
- * it blocks, apart from the monitor that it passes to {@link #waitOn}.
+ * it blocks, apart from the monitor that it passes to {@link #waitOn} and those from {@link
+ * #newLock}.
  */
 public interface MemberRuntime {
   /** Returns the runtime of real threads and clocks, which all members of a process share. */
@@ -55,6 +57,9 @@ public interface MemberRuntime {
    * @param maxQueued how many tasks may wait for a thread; further tasks are rejected
    */
   ExecutorService newPool(String threadName, int maxThreads, int maxQueued);
+
+  /** Returns a fair, reentrant lock. Unlike a monitor, it may be held while its owner blocks. */
+  Lock newLock();
 
   /** A thread that {@link #start} has started. */
   interface Worker {

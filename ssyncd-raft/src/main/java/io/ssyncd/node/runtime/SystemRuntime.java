@@ -22,6 +22,8 @@ import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -107,6 +109,11 @@ final class SystemRuntime implements MemberRuntime {
                 : Threads.numberedDaemonFactory(threadName));
     pool.allowCoreThreadTimeOut(true);
     return pool;
+  }
+
+  @Override
+  public Lock newLock() {
+    return new ReentrantLock(/* fair= */ true);
   }
 
   @Override

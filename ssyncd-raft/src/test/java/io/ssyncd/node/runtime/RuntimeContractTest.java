@@ -13,6 +13,8 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.Lock;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
@@ -59,6 +61,62 @@ class RuntimeContractTest {
         runtime().await(release, LONG);
       }
       assertThat(runs).hasValueGreaterThanOrEqualTo(3);
+    }
+
+    @Test
+    void lockMayBeHeldWhileItsOwnerBlocks() throws Exception {
+      Lock lock = runtime().newLock();
+      lock.lock();
+      MemberRuntime.Worker other;
+      try {
+        other =
+            startWaiting(
+                () -> {
+                  events.add("tryLock " + lock.tryLock(SHORT.toNanos(), TimeUnit.NANOSECONDS));
+                  release.complete(null);
+                  lock.lockInterruptibly();
+                  lock.unlock();
+                });
+        runtime().await(release, LONG);
+        runtime().sleep(SHORT);
+        assertThat(events).containsExactly("tryLock false");
+      } finally {
+        lock.unlock();
+      }
+      runtime().await(other.ended(), LONG);
+      assertThat(events).last().isEqualTo("returned, interrupted: false");
+    }
+
+    @Test
+    void signalledThreadGetsTheLockBeforeLaterCallers() throws Exception {
+      Lock lock = runtime().newLock();
+      Condition condition = lock.newCondition();
+      runtime()
+          .start(
+              "ssyncd-test",
+              () -> {
+                lock.lock();
+                try {
+                  release.complete(null);
+                  while (events.isEmpty()) {
+                    condition.awaitUninterruptibly();
+                  }
+                  events.add("woken");
+                } finally {
+                  lock.unlock();
+                }
+              });
+      runtime().await(release, LONG);
+      for (String event : List.of("signalled", "later")) {
+        lock.lock();
+        try {
+          events.add(event);
+          condition.signalAll();
+        } finally {
+          lock.unlock();
+        }
+      }
+      assertThat(events).containsExactly("signalled", "woken", "later");
     }
 
     @Test

@@ -19,6 +19,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.Lock;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -199,6 +200,11 @@ public final class SimulatedRuntime implements MemberRuntime {
   @Override
   public ExecutorService newPool(String threadName, int maxThreads, int maxQueued) {
     return new Pool(maxThreads, maxQueued);
+  }
+
+  @Override
+  public Lock newLock() {
+    return new SimulatedLock(simulator);
   }
 
   @Override
