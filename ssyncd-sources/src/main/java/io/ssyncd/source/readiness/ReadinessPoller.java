@@ -1,14 +1,13 @@
 package io.ssyncd.source.readiness;
 
-import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.source.polled.ProcessorTime;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.table.TableView;
 import java.io.Closeable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -57,17 +56,18 @@ public final class ReadinessPoller implements AutoCloseable {
     default void close() throws IOException {}
   }
 
+  private final MemberRuntime runtime;
   private final String subject;
   private final Check check;
   private final Duration interval;
   private final Duration timeout;
-  private final int pausePerCost;
-  private final CountDownLatch closed = new CountDownLatch(1);
+  private final Pacer pacer;
 
   // The following fields are guarded by this object's monitor.
   private @Nullable TableView table;
   private @Nullable Readiness reported;
   private boolean lastWasProblem;
+  private boolean closed;
   private boolean checking;
   private long checkingNanos;
   private long lastGetNanos;
@@ -78,7 +78,12 @@ public final class ReadinessPoller implements AutoCloseable {
    * @param subject what is checked, for messages, such as "the nftables maps"
    */
   public ReadinessPoller(String subject, Duration interval, Check check) {
-    this(subject, interval, TIMEOUT, check);
+    this(MemberRuntime.system(), subject, interval, check);
+  }
+
+  /** Creates a poller that gets its thread and its clocks from the given runtime. */
+  public ReadinessPoller(MemberRuntime runtime, String subject, Duration interval, Check check) {
+    this(runtime, subject, interval, TIMEOUT, PAUSE_TO_CPU_RATIO, check);
   }
 
   /**
@@ -87,16 +92,22 @@ public final class ReadinessPoller implements AutoCloseable {
    * failure quickly.
    */
   public static ReadinessPoller withFixedInterval(String subject, Duration interval, Check check) {
-    return new ReadinessPoller(subject, interval, TIMEOUT, 0, check);
+    return new ReadinessPoller(MemberRuntime.system(), subject, interval, TIMEOUT, 0, check);
   }
 
   ReadinessPoller(String subject, Duration interval, Duration timeout, Check check) {
-    this(subject, interval, timeout, PAUSE_TO_CPU_RATIO, check);
+    this(MemberRuntime.system(), subject, interval, timeout, PAUSE_TO_CPU_RATIO, check);
   }
 
   private ReadinessPoller(
-      String subject, Duration interval, Duration timeout, int pausePerCost, Check check) {
-    this.pausePerCost = pausePerCost;
+      MemberRuntime runtime,
+      String subject,
+      Duration interval,
+      Duration timeout,
+      int pausePerCost,
+      Check check) {
+    this.runtime = runtime;
+    this.pacer = new Pacer(pausePerCost, interval);
     this.subject = subject;
     this.interval = interval;
     this.timeout = timeout;
@@ -108,9 +119,9 @@ public final class ReadinessPoller implements AutoCloseable {
    * reported as catching up. Never blocks.
    */
   public synchronized Readiness currentReadiness(TableView replicatedState) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (table == null) {
-      Threads.startDaemon("ssyncd-readiness of " + subject, this::runChecksUntilClosed);
+      runtime.start("ssyncd-readiness of " + subject, this::runChecksUntilClosed);
     } else if (checking) {
       checkingNanos += Math.min(MAX_GAP_NANOS, now - lastGetNanos);
     }
@@ -131,13 +142,13 @@ public final class ReadinessPoller implements AutoCloseable {
   private void runChecksUntilClosed() {
     try (check) {
       long pauseNanos = 0;
-      while (!closed.await(pauseNanos, TimeUnit.NANOSECONDS)) {
-        long before = ProcessorTime.nanos();
+      while (pauseUnlessClosed(pauseNanos)) {
+        long before = runtime.threadCpuNanos();
         boolean first = storeCheckResult(runCheckSafely(beginCheck()));
         // To limit CPU use, pause longer after a check that used more CPU time. Ignore the CPU time
         // of the first check, because it includes class loading.
-        long cost = first ? 0 : ProcessorTime.nanos() - before;
-        pauseNanos = Math.max(interval.toNanos(), pausePerCost * cost);
+        long cost = first ? 0 : runtime.threadCpuNanos() - before;
+        pauseNanos = pacer.pauseNanos(cost);
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -145,6 +156,15 @@ public final class ReadinessPoller implements AutoCloseable {
       log.warn(
           "The readiness check of {} could not release its resources: {}", subject, e.toString());
     }
+  }
+
+  /** Returns false if the poller is closed before the pause ends. */
+  private synchronized boolean pauseUnlessClosed(long pauseNanos) throws InterruptedException {
+    long deadline = runtime.nanoTime() + pauseNanos;
+    for (long left = pauseNanos; left > 0 && !closed; left = deadline - runtime.nanoTime()) {
+      runtime.waitOn(this, Duration.ofNanos(left));
+    }
+    return !closed;
   }
 
   private Readiness runCheckSafely(TableView replicatedState) throws InterruptedException {
@@ -183,7 +203,8 @@ public final class ReadinessPoller implements AutoCloseable {
 
   /** Makes the polling thread exit after its current check. Does not wait for the thread. */
   @Override
-  public void close() {
-    closed.countDown();
+  public synchronized void close() {
+    closed = true;
+    runtime.wakeAll(this);
   }
 }

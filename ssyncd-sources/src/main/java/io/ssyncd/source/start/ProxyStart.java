@@ -1,14 +1,12 @@
 package io.ssyncd.source.start;
 
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -48,9 +46,13 @@ public final class ProxyStart {
 
     /** Returns the host's boot, which is the earliest possible start of any local proxy. */
     public ProxyStart atBoot() {
+      return atBoot(MemberRuntime.system());
+    }
+
+    /** Like {@link #atBoot()}, for the host of the given runtime. */
+    public ProxyStart atBoot(MemberRuntime runtime) {
       try {
-        String uptime = Files.readString(Path.of("/proc/uptime"), StandardCharsets.US_ASCII);
-        return ago(Math.round(Double.parseDouble(uptime.split(" ", 2)[0]) * 1000));
+        return ago(runtime.uptime().toMillis());
       } catch (IOException | NumberFormatException e) {
         log.warn(
             "Cannot read /proc/uptime. Sessions that were created during the boot may replace"
