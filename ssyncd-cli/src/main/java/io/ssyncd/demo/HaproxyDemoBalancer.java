@@ -10,6 +10,7 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
@@ -71,7 +72,8 @@ final class HaproxyDemoBalancer {
             MAX_ENTRIES,
             HostClock.system());
     log = new AtomixLog(config.log());
-    node = new SyncNode(config, log, List.of(new HaproxyEndpoints(section)));
+    node =
+        new SyncNode(config, log, List.of(new HaproxyEndpoints(MemberRuntime.system(), section)));
     node.start();
   }
 

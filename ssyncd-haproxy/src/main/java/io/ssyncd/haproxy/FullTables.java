@@ -5,6 +5,7 @@ import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Scope;
 import java.time.Duration;
@@ -23,12 +24,17 @@ final class FullTables {
   private static final Duration RETRY_INTERVAL = Duration.ofMinutes(1);
 
   private record Shortfall(long entries, long sinceNanos, int expireMs) {
-    long ageMs() {
-      return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - sinceNanos);
+    long ageMs(long nowNanos) {
+      return TimeUnit.NANOSECONDS.toMillis(nowNanos - sinceNanos);
     }
   }
 
+  private final MemberRuntime runtime;
   private final SortedMap<Scope, Shortfall> shortfalls = new TreeMap<>();
+
+  FullTables(MemberRuntime runtime) {
+    this.runtime = runtime;
+  }
 
   synchronized void update(List<ScopeReport> reportsOfFullWrite, LocalTables tables) {
     shortfalls.keySet().retainAll(tables.scopes());
@@ -39,7 +45,7 @@ final class FullTables {
         forget(report.scope());
       } else {
         shortfalls.put(
-            report.scope(), new Shortfall(missing, System.nanoTime(), layout.expireMs()));
+            report.scope(), new Shortfall(missing, runtime.nanoTime(), layout.expireMs()));
       }
     }
   }
@@ -53,12 +59,15 @@ final class FullTables {
   }
 
   synchronized boolean isRetryDue() {
-    return shortfalls.values().stream().anyMatch(each -> each.ageMs() >= RETRY_INTERVAL.toMillis());
+    return shortfalls.values().stream()
+        .anyMatch(each -> each.ageMs(runtime.nanoTime()) >= RETRY_INTERVAL.toMillis());
   }
 
   /** Returns a warning for each table whose missing entries may not have expired yet. */
   synchronized List<Warning> warnings() {
-    shortfalls.values().removeIf(each -> each.expireMs() != 0 && each.ageMs() > each.expireMs());
+    shortfalls
+        .values()
+        .removeIf(each -> each.expireMs() != 0 && each.ageMs(runtime.nanoTime()) > each.expireMs());
     return shortfalls.entrySet().stream()
         .map(
             table ->

@@ -21,6 +21,7 @@ import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -54,12 +55,13 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   private final HaproxySink sink;
   private final ReadinessPoller tableCheck;
 
-  HaproxyEndpoint(HaproxyConfig config, LocalServicesFile localServices) {
+  HaproxyEndpoint(MemberRuntime runtime, HaproxyConfig config, LocalServicesFile localServices) {
     this.config = config;
-    link = new HaproxyLink(config);
-    monitor = new BalancerMonitor(config, link, localServices);
-    sink = new HaproxySink(config, link, monitor);
-    tableCheck = new ReadinessPoller("the stick tables", ReadinessPoller.INTERVAL, monitor::check);
+    link = new HaproxyLink(runtime, config);
+    monitor = new BalancerMonitor(runtime, config, link, localServices);
+    sink = new HaproxySink(runtime, config, link, monitor);
+    tableCheck =
+        new ReadinessPoller(runtime, "the stick tables", ReadinessPoller.INTERVAL, monitor::check);
     link.open(sink);
   }
 

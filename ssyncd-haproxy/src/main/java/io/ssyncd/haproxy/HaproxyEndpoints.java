@@ -12,6 +12,7 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -43,17 +44,22 @@ import org.jspecify.annotations.Nullable;
 public final class HaproxyEndpoints implements EndpointFactory {
   private static final int CONNECT_TIMEOUT_MS = 500;
 
+  private final MemberRuntime runtime;
   private final HaproxyConfig config;
 
   private final List<OverrideConfig> overrides;
   private final @Nullable Path dataDirectory;
 
-  public HaproxyEndpoints(HaproxyConfig config) {
-    this(config, List.of(), null);
+  public HaproxyEndpoints(MemberRuntime runtime, HaproxyConfig config) {
+    this(runtime, config, List.of(), null);
   }
 
   HaproxyEndpoints(
-      HaproxyConfig config, List<OverrideConfig> overrides, @Nullable Path dataDirectory) {
+      MemberRuntime runtime,
+      HaproxyConfig config,
+      List<OverrideConfig> overrides,
+      @Nullable Path dataDirectory) {
+    this.runtime = runtime;
     this.dataDirectory = dataDirectory;
     this.config = config;
     this.overrides = List.copyOf(overrides);
@@ -67,6 +73,7 @@ public final class HaproxyEndpoints implements EndpointFactory {
         .map(
             kind ->
                 new OverrideEndpoints(
+                    runtime,
                     kind,
                     overrides.stream()
                         .filter(each -> each.descriptor().equals(kind))
@@ -87,7 +94,7 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   @Override
   public Endpoint open(Feed feed) {
-    return new HaproxyEndpoint(config, new LocalServicesFile(dataDirectory));
+    return new HaproxyEndpoint(runtime, config, new LocalServicesFile(dataDirectory));
   }
 
   @Override

@@ -6,7 +6,7 @@ import static io.ssyncd.haproxy.table.HaproxyConfig.ACTIVE_STANDBY;
 import io.ssyncd.haproxy.override.OverrideConfig;
 import io.ssyncd.haproxy.override.OverrideKind;
 import io.ssyncd.haproxy.table.HaproxyConfig;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
@@ -23,7 +23,6 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.time.InstantSource;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -118,6 +117,7 @@ public final class HaproxySection {
 
   /** Reads the section, and records errors in it. */
   public static HaproxyEndpoints read(KindSettings section, int maxEntries, Path dataDirectory) {
+    MemberRuntime runtime = MemberRuntime.system();
     SocketAddress peer = PEER.read(section);
     SocketAddress adminSocket = ADMIN_SOCKET.read(section).orElse(null);
     if (peer.equals(adminSocket) && PEER.isSet(section)) {
@@ -158,10 +158,11 @@ public final class HaproxySection {
                 new MapGlobs(patterns),
                 perHostAddresses,
                 dataDirectory.resolve("haproxy"),
-                InstantSource.system()));
+                runtime::now));
       }
     }
     return new HaproxyEndpoints(
+        runtime,
         new HaproxyConfig(
             peer,
             name.orElseGet(() -> section.present() ? readHostName(section) : ""),
@@ -174,7 +175,7 @@ public final class HaproxySection {
             INTERVAL.read(section),
             REFRESH_PERCENT.read(section),
             maxEntries,
-            HostClock.system()),
+            runtime.hostClock()),
         overrides,
         dataDirectory);
   }

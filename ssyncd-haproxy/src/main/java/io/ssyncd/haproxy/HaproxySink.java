@@ -16,6 +16,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -57,11 +58,13 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
   private final HaproxyLink link;
   private final BalancerMonitor monitor;
   private final ChangedKeys changed = new ChangedKeys();
-  private final FullTables fullTables = new FullTables();
+  private final FullTables fullTables;
   private volatile @Nullable AtomicLong remaining;
   private volatile Runnable writeRequestHandler = () -> {};
 
-  HaproxySink(HaproxyConfig config, HaproxyLink link, BalancerMonitor monitor) {
+  HaproxySink(
+      MemberRuntime runtime, HaproxyConfig config, HaproxyLink link, BalancerMonitor monitor) {
+    this.fullTables = new FullTables(runtime);
     this.config = config;
     this.monitor = monitor;
     this.link = link;

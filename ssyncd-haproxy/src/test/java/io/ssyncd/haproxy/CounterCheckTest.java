@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.admin.HaproxyRelease;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import java.net.UnixDomainSocketAddress;
 import java.util.List;
@@ -132,7 +133,8 @@ class CounterCheckTest extends HaproxyFixture {
     Balancer balancer = start(STICKY);
     HaproxyRelease release;
     try (AdminSocket socket =
-        AdminSocket.open(UnixDomainSocketAddress.of(balancer.haproxy.adminSocket()))) {
+        AdminSocket.open(
+            MemberRuntime.system(), UnixDomainSocketAddress.of(balancer.haproxy.adminSocket()))) {
       release = socket.release();
     }
     assertThat(release).isNotNull();

@@ -13,6 +13,7 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
@@ -181,6 +182,7 @@ abstract class HaproxyFixture {
         new HostClock(() -> System.currentTimeMillis() + clockStepMs.get(), System::nanoTime);
     MapGlobs tables = new MapGlobs(List.of("*shop*"));
     return new HaproxyEndpoints(
+        MemberRuntime.system(),
         new HaproxyConfig(
             peer,
             name,

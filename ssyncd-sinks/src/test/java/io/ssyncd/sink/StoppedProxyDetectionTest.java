@@ -6,6 +6,7 @@ import io.ssyncd.haproxy.HaproxyEndpoints;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -49,6 +50,7 @@ class StoppedProxyDetectionTest {
   private static EndpointFactory haproxy(SocketAddress peer) {
     MapGlobs all = new MapGlobs(List.of("*"));
     return new HaproxyEndpoints(
+        MemberRuntime.system(),
         new HaproxyConfig(
             peer,
             "lb1",

@@ -8,6 +8,8 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
@@ -25,7 +27,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -62,15 +63,16 @@ public final class ChangeProposer {
 
   private record KnownPurge(long purgedMs, long learnedMs) {}
 
+  private final MemberRuntime runtime;
   private final HaproxyConfig config;
-  private final ScheduledExecutorService thread;
+  private final NodeLoop thread;
   private final DeadlineTimer timer;
   private final Consumer<OpaqueKey> onOutdated;
   private final Runnable onCapacityAvailable;
   private final Backoff retry = new Backoff(Duration.ofMillis(10), Duration.ofMillis(250));
   private final Map<OpaqueKey, Pending> pending = new HashMap<>();
 
-  /** The keys to send next, with the {@link System#nanoTime} at which they became due. */
+  /** The keys to send next, with the {@link MemberRuntime#nanoTime} at which they became due. */
   private final Map<OpaqueKey, Long> due = new LinkedHashMap<>();
 
   /** The keys whose counters wait for the end of the interval. */
@@ -83,7 +85,7 @@ public final class ChangeProposer {
   private final List<Request> inFlight = new ArrayList<>();
   private volatile @Nullable ProposalChannel channel;
   private long deferredUntilNanos;
-  private long nextRequestNanos = System.nanoTime();
+  private long nextRequestNanos;
 
   /** When the oldest change of a failed request became due, or null after a success. */
   private @Nullable Long failingSinceNanos;
@@ -97,13 +99,16 @@ public final class ChangeProposer {
    * @param onCapacityAvailable called when the queue has drained after an overflow
    */
   public ChangeProposer(
+      MemberRuntime runtime,
       HaproxyConfig config,
-      ScheduledExecutorService thread,
+      NodeLoop thread,
       Consumer<OpaqueKey> onOutdated,
       Runnable onCapacityAvailable) {
+    this.runtime = runtime;
+    this.nextRequestNanos = runtime.nanoTime();
     this.config = config;
     this.thread = thread;
-    this.timer = DeadlineTimer.on(thread, () -> logFailure(this::sendIfDue));
+    this.timer = thread.newTimer(() -> logFailure(this::sendIfDue));
     this.onOutdated = onOutdated;
     this.onCapacityAvailable = onCapacityAvailable;
   }
@@ -214,7 +219,7 @@ public final class ChangeProposer {
   }
 
   private void schedule(OpaqueKey key, Pending changes, boolean urgent) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (!urgent) {
       if (deferred.isEmpty()) {
         deferredUntilNanos = now + config.interval().toNanos();
@@ -366,7 +371,7 @@ public final class ChangeProposer {
   }
 
   private synchronized @Nullable Request takeNextRequest(List<SessionRecord> records) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (!deferred.isEmpty() && now - deferredUntilNanos >= 0) {
       deferred.stream()
           .filter(key -> pending.containsKey(key) && pending.get(key).unsent != null)
@@ -435,7 +440,7 @@ public final class ChangeProposer {
       if (failingSinceNanos == null) {
         failingSinceNanos = request.queuedNanos();
       }
-      nextRequestNanos = System.nanoTime() + retry.nextDelay().toNanos();
+      nextRequestNanos = runtime.nanoTime() + retry.nextDelay().toNanos();
       request.changes().keySet().forEach(key -> due.put(key, request.queuedNanos()));
     }
     if (overflowed && pending.size() < MAX_PENDING / 8) {
@@ -453,7 +458,7 @@ public final class ChangeProposer {
     if (changes.unsent == null) {
       pending.remove(key);
     } else if (changes.urgent) {
-      due.put(key, System.nanoTime());
+      due.put(key, runtime.nanoTime());
     }
     // A write during the commit may still have applied this change, although another overtook it.
     StickEntry committed = committed(sent.entry());
@@ -465,7 +470,7 @@ public final class ChangeProposer {
 
   /** Returns how long the oldest change has been due without being committed. */
   public synchronized Duration lag() {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     long oldest = due.values().stream().findFirst().orElse(now);
     for (Request request : inFlight) {
       oldest = request.queuedNanos() - oldest < 0 ? request.queuedNanos() : oldest;

@@ -9,6 +9,8 @@ import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
@@ -25,8 +27,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -85,8 +85,8 @@ public final class CounterExchange {
     long incarnation;
     long incarnationNanos;
     long lastSequence;
-    long receivedNanos = System.nanoTime();
-    long sentNanos = System.nanoTime() - HEARTBEAT_NANOS;
+    long receivedNanos = runtime.nanoTime();
+    long sentNanos = runtime.nanoTime() - HEARTBEAT_NANOS;
     long notBeforeNanos = sentNanos;
     boolean requestInFlight;
     boolean accepting;
@@ -100,7 +100,7 @@ public final class CounterExchange {
     void onIncarnation(long current) {
       if (current != incarnation) {
         incarnation = current;
-        incarnationNanos = System.nanoTime();
+        incarnationNanos = runtime.nanoTime();
         lastSequence = 0;
         mark++;
         unsent.addAll();
@@ -109,30 +109,36 @@ public final class CounterExchange {
     }
   }
 
+  private final MemberRuntime runtime;
   public final AtomicLong bytesSent = new AtomicLong();
   private final HaproxyConfig config;
   private final CounterStore store;
   private final Runnable onSumsChanged;
   private final DeadlineTimer timer;
-  private final long incarnation = ThreadLocalRandom.current().nextLong() | 1;
+  private final long incarnation;
   private final Map<String, Peer> peers = new HashMap<>();
   private final ByteBuffer buffer = ByteBuffer.allocate(PeerEndpoints.MAX_REQUEST_BYTES);
   private volatile @Nullable PeerEndpoints cluster;
   private Set<String> reachable = Set.of();
-  private long nextSweepNanos = System.nanoTime();
-  private long nextSendNanos = nextSweepNanos;
+  private long nextSweepNanos;
+  private long nextSendNanos;
   private long sequence;
   private volatile boolean ownSharesComplete;
 
   public CounterExchange(
+      MemberRuntime runtime,
       HaproxyConfig config,
       CounterStore store,
-      ScheduledExecutorService thread,
+      NodeLoop thread,
       Runnable onSumsChanged) {
+    this.runtime = runtime;
+    this.incarnation = runtime.random().nextLong() | 1;
+    this.nextSweepNanos = runtime.nanoTime();
+    this.nextSendNanos = nextSweepNanos;
     this.config = config;
     this.store = store;
     this.onSumsChanged = onSumsChanged;
-    this.timer = DeadlineTimer.on(thread, this::run);
+    this.timer = thread.newTimer(this::run);
   }
 
   public void setPeers(PeerEndpoints endpoints) {
@@ -184,12 +190,12 @@ public final class CounterExchange {
       }
     } catch (RuntimeException e) {
       log.error("Summed counters could not be sent because of an internal error.", e);
-      timer.runBy(System.nanoTime() + HEARTBEAT_NANOS);
+      timer.runBy(runtime.nanoTime() + HEARTBEAT_NANOS);
     }
   }
 
   private void sweepAndSend(PeerEndpoints endpoints) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (now - nextSweepNanos >= 0) {
       nextSweepNanos = now + SWEEP_NANOS;
       updateReachable(endpoints.reachableBalancers(), now);
@@ -297,8 +303,8 @@ public final class CounterExchange {
         log.debug("{} did not accept counters: {}", member, String.valueOf(error));
         keys.forEach(peer.unsent::addRemoved);
         // The retry is an empty heartbeat.
-        peer.sentNanos = System.nanoTime() - HEARTBEAT_NANOS;
-        peer.notBeforeNanos = System.nanoTime() + RETRY_NANOS;
+        peer.sentNanos = runtime.nanoTime() - HEARTBEAT_NANOS;
+        peer.notBeforeNanos = runtime.nanoTime() + RETRY_NANOS;
       }
       if (!peer.unsent.isEmpty()) {
         timer.runBy(peer.notBeforeNanos);
@@ -372,7 +378,7 @@ public final class CounterExchange {
       }
     }
     peer.tables = layouts;
-    peer.receivedNanos = System.nanoTime();
+    peer.receivedNanos = runtime.nanoTime();
   }
 
   /** Describes the reachable balancers. */
@@ -381,7 +387,7 @@ public final class CounterExchange {
     synchronized (store) {
       for (String member : reachable) {
         Peer peer = peer(member);
-        boolean silent = System.nanoTime() - peer.receivedNanos > 5 * HEARTBEAT_NANOS;
+        boolean silent = runtime.nanoTime() - peer.receivedNanos > 5 * HEARTBEAT_NANOS;
         boolean settled =
             peer.incarnation != 0
                 && peer.receivedNanos - peer.incarnationNanos > 2 * HEARTBEAT_NANOS;

@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.admin;
 
 import io.ssyncd.haproxy.peers.PeerProtocol;
 import io.ssyncd.haproxy.peers.PeerSocket;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
@@ -13,7 +14,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -38,6 +38,8 @@ public final class AdminSocket implements Closeable {
   /** Exceeds the default size of a socket's buffer. */
   private static final int LARGE_INPUT_BYTES = 256 << 10;
 
+  private static final Duration OUTPUT_PAUSE = Duration.ofMillis(1);
+
   private static final String PROMPT = "> ";
   private static final String RESPONSE_END = "\n" + PROMPT;
 
@@ -59,18 +61,21 @@ public final class AdminSocket implements Closeable {
   private static final Pattern START_TIME =
       Pattern.compile("(?m)^Start_time_sec: (\\d{1,12}(?:\\.\\d{1,9})?)$");
 
+  private final MemberRuntime runtime;
   private final PeerSocket socket;
   private ByteBuffer input = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
 
   private Duration timeout = TIMEOUT;
 
-  private AdminSocket(PeerSocket socket) {
+  private AdminSocket(MemberRuntime runtime, PeerSocket socket) {
+    this.runtime = runtime;
     this.socket = socket;
   }
 
   /** Connects, and checks that the socket has the level {@code admin}. */
-  public static AdminSocket open(SocketAddress address) throws IOException, InterruptedException {
-    AdminSocket admin = new AdminSocket(new PeerSocket(address));
+  public static AdminSocket open(MemberRuntime runtime, SocketAddress address)
+      throws IOException, InterruptedException {
+    AdminSocket admin = new AdminSocket(runtime, new PeerSocket(runtime, address));
     try {
       admin.socket.dial(address, admin.deadline());
       admin.run("prompt");
@@ -160,7 +165,7 @@ public final class AdminSocket implements Closeable {
 
   @FunctionalInterface
   public interface LineConsumer {
-    void accept(List<String> lines) throws IOException;
+    void accept(List<String> lines) throws IOException, InterruptedException;
   }
 
   /** Runs one command, and passes its output on as it arrives. */
@@ -294,7 +299,7 @@ public final class AdminSocket implements Closeable {
     for (String tail = ""; !tail.endsWith(RESPONSE_END); ) {
       if (bytes > 0) {
         // A wake-up for each of HAProxy's 16 kB buffers would cost both processes more CPU time.
-        TimeUnit.MILLISECONDS.sleep(1);
+        runtime.sleep(OUTPUT_PAUSE);
       }
       int length = receiveBytes();
       consumer.accept(input.flip());
@@ -322,7 +327,7 @@ public final class AdminSocket implements Closeable {
   }
 
   private long deadline() {
-    return System.nanoTime() + timeout.toNanos();
+    return runtime.nanoTime() + timeout.toNanos();
   }
 
   @Override

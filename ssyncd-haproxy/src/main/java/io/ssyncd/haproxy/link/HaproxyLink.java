@@ -12,13 +12,14 @@ import io.ssyncd.haproxy.peers.UnknownServerRecovery;
 import io.ssyncd.haproxy.table.ChangePublisher;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.ProvisionalEntries;
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -27,9 +28,6 @@ import java.io.IOException;
 import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -71,14 +69,14 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     void onIdle(LocalTables tables);
   }
 
+  private final MemberRuntime runtime;
   final HaproxyConfig config;
   final ChangePublisher publisher;
   final LossLog lossLog = new LossLog();
   volatile @Nullable PeerEndpoints peers;
 
   /** Sends proposals and counters to the other members. Its thread starts with the first task. */
-  private final ScheduledExecutorService sender =
-      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("ssyncd-haproxy-send"));
+  private final NodeLoop sender;
 
   private final @Nullable ChangeProposer proposer;
   private final CounterStore counters;
@@ -87,42 +85,45 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private final ProvisionalEntries provisional;
   private final AtomicLong connections = new AtomicLong();
   private final AtomicLong malformed = new AtomicLong();
-  private volatile @Nullable Thread thread;
+  private volatile MemberRuntime.@Nullable Worker thread;
   private volatile @Nullable PeerConnection connection;
   private volatile @Nullable Warning problem;
 
-  private volatile long reloadDeadlineNanos = System.nanoTime();
+  private volatile long reloadDeadlineNanos;
   private final UnknownServerRecovery recovery = new UnknownServerRecovery();
 
   // The following fields are confined to the link's thread.
-  private long lostNanos = System.nanoTime();
+  private long lostNanos;
   private ServerDictionary dictionary = new ServerDictionary();
   private @Nullable LocalTables previousTables;
 
-  public HaproxyLink(HaproxyConfig config) {
+  public HaproxyLink(MemberRuntime runtime, HaproxyConfig config) {
+    this.runtime = runtime;
+    this.sender = runtime.newLoop("ssyncd-haproxy-send");
+    this.reloadDeadlineNanos = runtime.nanoTime();
+    this.lostNanos = runtime.nanoTime();
     this.config = config;
-    this.publisher = new ChangePublisher(config);
-    this.provisional = new ProvisionalEntries(config);
+    this.publisher = new ChangePublisher(runtime, config);
+    this.provisional = new ProvisionalEntries(runtime, config);
     this.proposer =
         config.activeActive()
-            ? new ChangeProposer(config, sender, key -> listener().onOutdated(key), this::resync)
+            ? new ChangeProposer(
+                runtime, config, sender, key -> listener().onOutdated(key), this::resync)
             : null;
     this.counters = new CounterStore(config);
-    this.counterExchange = new CounterExchange(config, counters, sender, this::wakeUp);
+    this.counterExchange = new CounterExchange(runtime, config, counters, sender, this::wakeUp);
   }
 
   /** Starts connecting. */
   public void open(Listener newListener) {
     listener = newListener;
-    Thread started = Threads.newDaemon("ssyncd-haproxy", this::run);
-    thread = started;
-    started.start();
+    thread = runtime.start("ssyncd-haproxy", this::run);
   }
 
   private void run() {
     try {
       while (true) {
-        TimeUnit.NANOSECONDS.sleep(connectAndServe().toNanos());
+        runtime.sleep(connectAndServe());
       }
     } catch (InterruptedException closing) {
       update(null, unreachable("replication was stopped"));
@@ -131,14 +132,19 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   /** Serves one connection until it ends, and returns the delay before the next attempt. */
   private Duration connectAndServe() throws InterruptedException {
-    try (PeerSocket socket = new PeerSocket(config.peer())) {
+    try (PeerSocket socket = new PeerSocket(runtime, config.peer())) {
       socket.connect(config.peer(), config.name());
-      LocalTables tables = new LocalTables(this, previousTables);
+      LocalTables tables = new LocalTables(runtime, this, previousTables);
       boolean onlyPeer = inspectProcess(/* firstConnection= */ previousTables == null);
       previousTables = tables;
       PeerConnection opened =
           new PeerConnection(
-              config, socket, publisher, new PeerSession(tables, recovery, onlyPeer), dictionary);
+              runtime,
+              config,
+              socket,
+              publisher,
+              new PeerSession(runtime, tables, recovery, onlyPeer),
+              dictionary);
       connections.incrementAndGet();
       log.debug("Connected to HAProxy at {}.", config.peerText());
       update(opened, problem);
@@ -173,7 +179,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     if (address == null) {
       return false;
     }
-    try (AdminSocket admin = AdminSocket.open(address)) {
+    try (AdminSocket admin = AdminSocket.open(runtime, address)) {
       AdminSocket.PeersSection section = admin.findConnectedSection();
       if (firstConnection) {
         provisional.onFirstConnection(
@@ -210,7 +216,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     }
     dictionary = new ServerDictionary();
     onDisconnected();
-    boolean report = problem != null || System.nanoTime() - lostNanos >= grace.toNanos();
+    boolean report = problem != null || runtime.nanoTime() - lostNanos >= grace.toNanos();
     if (report && !warning.equals(problem)) {
       log.warn(warning.text());
     }
@@ -221,7 +227,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     publisher.flushDeferred();
     PeerConnection lost = connection;
     if (lost != null && problem == null) {
-      lostNanos = System.nanoTime();
+      lostNanos = runtime.nanoTime();
       if (lost.session.tables.isWritten()) {
         reloadDeadlineNanos = lostNanos + RELOAD_TIME.toNanos();
       }
@@ -231,7 +237,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private synchronized void update(@Nullable PeerConnection current, @Nullable Warning warning) {
     connection = current;
     problem = warning;
-    notifyAll();
+    runtime.wakeAll(this);
   }
 
   /** Returns HAProxy's tables, or null until a connection has read them. */
@@ -252,7 +258,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   public boolean isReloading() {
     PeerConnection current = connection;
     return problem == null
-        && System.nanoTime() - reloadDeadlineNanos < 0
+        && runtime.nanoTime() - reloadDeadlineNanos < 0
         && (current == null
             || !(current.session.tables.isWritten() || current.session.tables.startedEmpty));
   }
@@ -282,7 +288,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   /** Begins a write, waiting for a reload and for any other writer to finish. */
   public PeerWriter openWriter() throws IOException, InterruptedException {
-    return PeerWriter.open(awaitConnection());
+    return PeerWriter.open(runtime, awaitConnection());
   }
 
   private synchronized PeerConnection awaitConnection() throws IOException, InterruptedException {
@@ -290,7 +296,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       if (problem != null) {
         throw new IOException(problem.text());
       }
-      wait();
+      runtime.waitOn(this);
     }
     return connection;
   }
@@ -419,8 +425,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   @Override
   public void close() {
     stop();
-    sender.shutdownNow();
-    Thread running = thread;
+    sender.close();
+    MemberRuntime.Worker running = thread;
     if (running != null) {
       running.interrupt();
     }

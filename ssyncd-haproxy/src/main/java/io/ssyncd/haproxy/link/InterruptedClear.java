@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.link;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.KeyType;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -29,11 +30,12 @@ final class InterruptedClear {
   private static final Pattern FLAG = Pattern.compile(" gp[ct]\\d+=[1-9]");
   private static final Logger log = LoggerFactory.getLogger(InterruptedClear.class);
 
+  private final MemberRuntime runtime;
   private final String table;
   private final KeyType keyType;
   private final long expireMs;
   private final Pattern header;
-  private final long startNanos = System.nanoTime();
+  private final long startNanos;
 
   /** The last listed entries that no client has used since the start, newest first. */
   private final Deque<String> lastIdle = new ArrayDeque<>();
@@ -41,7 +43,9 @@ final class InterruptedClear {
   private long announced;
   private long listed;
 
-  InterruptedClear(String table, KeyType keyType, long expireMs) {
+  InterruptedClear(MemberRuntime runtime, String table, KeyType keyType, long expireMs) {
+    this.runtime = runtime;
+    this.startNanos = runtime.nanoTime();
     this.table = table;
     this.keyType = keyType;
     this.expireMs = expireMs;
@@ -120,7 +124,7 @@ final class InterruptedClear {
   }
 
   private long elapsedMs() {
-    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+    return TimeUnit.NANOSECONDS.toMillis(runtime.nanoTime() - startNanos);
   }
 
   private static List<String> keysOf(Deque<String> lines) {

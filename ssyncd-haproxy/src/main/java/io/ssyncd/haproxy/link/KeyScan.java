@@ -3,6 +3,8 @@ package io.ssyncd.haproxy.link;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.KeyType;
 import io.ssyncd.haproxy.peers.TableLayout;
+import io.ssyncd.log.concurrent.Pacer;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
@@ -11,14 +13,13 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,9 +38,7 @@ final class KeyScan implements Runnable {
   static final int MIN_ENTRIES = 5_000;
 
   /** Leaves most of a CPU core to the replication of new entries. */
-  private static final int PAUSE_TO_WORK_RATIO = 9;
-
-  private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
+  private static final Pacer PACER = new Pacer(9, Duration.ZERO, Duration.ofMillis(50));
 
   private static final int MAX_UNKNOWN_KEYS = 65_536;
 
@@ -56,6 +55,7 @@ final class KeyScan implements Runnable {
 
   private static final Logger log = LoggerFactory.getLogger(KeyScan.class);
 
+  private final MemberRuntime runtime;
   private final PeerConnection connection;
   private final LocalTables tables;
   private final SocketAddress adminSocket;
@@ -66,7 +66,8 @@ final class KeyScan implements Runnable {
   private final List<OpaqueKey> unknown = new ArrayList<>();
 
   /** Needs the connection's lock. */
-  KeyScan(PeerConnection connection, SocketAddress adminSocket) {
+  KeyScan(MemberRuntime runtime, PeerConnection connection, SocketAddress adminSocket) {
+    this.runtime = runtime;
     this.connection = connection;
     this.tables = connection.session.tables;
     this.adminSocket = adminSocket;
@@ -77,7 +78,7 @@ final class KeyScan implements Runnable {
   @Override
   public void run() {
     boolean listed = false;
-    try (AdminSocket admin = AdminSocket.open(adminSocket)) {
+    try (AdminSocket admin = AdminSocket.open(runtime, adminSocket)) {
       AdminSocket.PeersSection peers = admin.findConnectedSection();
       if (transferOutstanding && peers.transferStarted()) {
         // Only a full read shows the data that a late transfer has overwritten.
@@ -107,7 +108,7 @@ final class KeyScan implements Runnable {
         Objects.requireNonNull(replicated == null ? tables.summed().layout(scope) : replicated);
     String header = "# table: " + name + ",";
     List<String> headers = new ArrayList<>();
-    InterruptedClear clear = new InterruptedClear(name, layout.keyType, layout.expireMs());
+    InterruptedClear clear = new InterruptedClear(runtime, name, layout.keyType, layout.expireMs());
     Deque<String> backlog = new ArrayDeque<>();
     admin.stream(
         "show table " + name,
@@ -130,10 +131,10 @@ final class KeyScan implements Runnable {
   }
 
   private void process(Scope scope, TableLayout layout, Deque<String> backlog, int linesToLeave)
-      throws IOException {
+      throws IOException, InterruptedException {
     while (backlog.size() > linesToLeave) {
       connection.lock.lock();
-      long startNanos = System.nanoTime();
+      long startNanos = runtime.nanoTime();
       try {
         connection.requireOpen();
         for (int i = 0; i < LINES_PER_BATCH && !backlog.isEmpty(); i++) {
@@ -142,8 +143,7 @@ final class KeyScan implements Runnable {
       } finally {
         connection.lock.unlock();
       }
-      LockSupport.parkNanos(
-          Math.min(MAX_PAUSE_NANOS, PAUSE_TO_WORK_RATIO * (System.nanoTime() - startNanos)));
+      runtime.sleep(Duration.ofNanos(PACER.pauseNanos(runtime.nanoTime() - startNanos)));
     }
   }
 

@@ -15,6 +15,7 @@ import io.ssyncd.haproxy.table.MirroredTables;
 import io.ssyncd.haproxy.table.ProvisionalEntries;
 import io.ssyncd.haproxy.table.TableMirror;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -69,6 +70,7 @@ public final class LocalTables implements MirroredTables {
     REPAIRING
   }
 
+  private final MemberRuntime runtime;
   private volatile LateTransfer lateTransfer = LateTransfer.NONE;
 
   /** Null unless all balancers serve at once. They then take the publisher's place. */
@@ -103,7 +105,7 @@ public final class LocalTables implements MirroredTables {
   private volatile boolean closed;
   private volatile boolean diverged;
   private final Set<Scope> tablesWithLostEntries = ConcurrentHashMap.newKeySet();
-  private final long connectedNanos = System.nanoTime();
+  private final long connectedNanos;
   private boolean fullWriteStarted;
   private boolean fullWriteRunning;
   private boolean withheldChanges;
@@ -138,7 +140,9 @@ public final class LocalTables implements MirroredTables {
   /** Whether ssyncd itself closed the previous connection. Set before the first read. */
   private boolean sameProcess;
 
-  LocalTables(HaproxyLink link, @Nullable LocalTables predecessor) {
+  LocalTables(MemberRuntime runtime, HaproxyLink link, @Nullable LocalTables predecessor) {
+    this.runtime = runtime;
+    this.connectedNanos = runtime.nanoTime();
     this.provisional = link.provisionalEntries();
     this.link = link;
     this.config = link.config;
@@ -154,7 +158,7 @@ public final class LocalTables implements MirroredTables {
             predecessor == null ? null : predecessor.summed);
     this.predecessor = predecessor;
     this.connectedMs = config.nowMs();
-    this.replaced = predecessor == null ? new ReplacedProcesses() : predecessor.replaced;
+    this.replaced = predecessor == null ? new ReplacedProcesses(runtime) : predecessor.replaced;
     if (predecessor != null && predecessor.written) {
       replaced.add(predecessor);
     }
@@ -376,7 +380,7 @@ public final class LocalTables implements MirroredTables {
   }
 
   long nanosSinceConnected() {
-    return System.nanoTime() - connectedNanos;
+    return runtime.nanoTime() - connectedNanos;
   }
 
   /** Returns whether a full read should now publish the changes that were withheld. */

@@ -6,7 +6,9 @@ import io.ssyncd.haproxy.active.ClearedEntries.Vote;
 import io.ssyncd.haproxy.peers.Varint;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
@@ -16,6 +18,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;
@@ -48,15 +51,15 @@ public final class LossPoll implements Runnable {
 
   private static final List<Vote> VOTES = List.of(Vote.UNKNOWN, Vote.CLEARED, Vote.IN_USE);
   private static final int MAX_KEY_BYTES_PER_REQUEST = 16 * 1024;
-  private static final long TIMEOUT_MS = 2000;
-  private static final long MAX_PAUSE_MS = 10_000;
-  private static final int PAUSE_TO_WORK_RATIO = 3;
+  private static final Duration TIMEOUT = Duration.ofSeconds(2);
+  private static final Pacer PACER = new Pacer(3, Duration.ZERO, Duration.ofSeconds(10));
 
   /** The thread that responds also serves other requests. The next poll asks again. */
   private static final long LOCK_TIMEOUT_MS = 20;
 
   private static final Logger log = LoggerFactory.getLogger(LossPoll.class);
 
+  private final MemberRuntime runtime;
   private final HaproxyConfig config;
   private final PeerConnection connection;
   private final LocalTables tables;
@@ -65,7 +68,8 @@ public final class LossPoll implements Runnable {
   /** The members that have failed to respond, and must not delay the rest of this poll. */
   private final Set<String> silent = new HashSet<>();
 
-  LossPoll(HaproxyConfig config, PeerConnection connection) {
+  LossPoll(MemberRuntime runtime, HaproxyConfig config, PeerConnection connection) {
+    this.runtime = runtime;
     this.config = config;
     this.connection = connection;
     this.tables = connection.session.tables;
@@ -88,8 +92,7 @@ public final class LossPoll implements Runnable {
       Thread.currentThread().interrupt();
     } finally {
       long nowMs = config.nowMs();
-      connection.nextLossPollMs =
-          nowMs + Math.min(MAX_PAUSE_MS, PAUSE_TO_WORK_RATIO * (nowMs - startMs));
+      connection.nextLossPollMs = nowMs + PACER.pauseMillis(nowMs - startMs);
       connection.lock.unlock();
     }
   }
@@ -139,7 +142,7 @@ public final class LossPoll implements Runnable {
       if (peers != null
           && !silent.contains(member)
           && peers.reachableBalancers().contains(member)) {
-        byte[] response = peers.request(member, request).get(TIMEOUT_MS, TimeUnit.MILLISECONDS);
+        byte[] response = runtime.await(peers.request(member, request), TIMEOUT);
         if (response.length == 1 + keys && response[0] == REQUEST_TYPE) {
           return ByteBuffer.wrap(response, 1, keys);
         }

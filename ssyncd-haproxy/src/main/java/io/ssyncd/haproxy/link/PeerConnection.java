@@ -6,16 +6,16 @@ import io.ssyncd.haproxy.peers.PeerSocket;
 import io.ssyncd.haproxy.peers.ServerDictionary;
 import io.ssyncd.haproxy.table.ChangePublisher;
 import io.ssyncd.haproxy.table.HaproxyConfig;
-import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.LockSupport;
-import java.util.concurrent.locks.ReentrantLock;
+import java.util.concurrent.locks.Lock;
 import java.util.function.BooleanSupplier;
 
 /**
@@ -35,10 +35,12 @@ final class PeerConnection {
   private static final int READ_BYTES = 4 * PeerProtocol.MAX_MESSAGE_BYTES;
 
   /** Lets live updates accumulate, because a wake-up and an acknowledgement each cost more. */
-  private static final long BATCHING_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+  private static final Duration BATCHING_PAUSE = Duration.ofMillis(2);
+
+  private final MemberRuntime runtime;
 
   /** Fair, so that a long write cannot starve the I/O loop. */
-  final ReentrantLock lock = new ReentrantLock(/* fair= */ true);
+  final Lock lock;
 
   final PeerSession session;
   final ChangePublisher publisher;
@@ -52,23 +54,28 @@ final class PeerConnection {
   /** When the next {@link LossPoll} may start, or {@link Long#MAX_VALUE} while one is running. */
   long nextLossPollMs;
 
-  private final Condition progress = lock.newCondition();
+  private final Condition progress;
   private final HaproxyConfig config;
   private final PeerSocket socket;
   private final PeerDecoder decoder;
   private final AtomicBoolean readRequested = new AtomicBoolean(true);
-  private long nextTickNanos = System.nanoTime() + TICK_NANOS;
+  private long nextTickNanos;
   private int silentTicks;
   private boolean closed;
   private boolean reconnecting;
 
   PeerConnection(
+      MemberRuntime runtime,
       HaproxyConfig config,
       PeerSocket socket,
       ChangePublisher publisher,
       PeerSession session,
       ServerDictionary dictionary) {
+    this.runtime = runtime;
+    this.nextTickNanos = runtime.nanoTime() + TICK_NANOS;
     this.config = config;
+    this.lock = runtime.newLock();
+    this.progress = lock.newCondition();
     this.socket = socket;
     this.publisher = publisher;
     this.session = session;
@@ -120,7 +127,7 @@ final class PeerConnection {
       if ((tickIfDue() || session.completedReads() > readsBefore) && !writing) {
         whileIdle.run();
       }
-      long now = System.nanoTime();
+      long now = runtime.nanoTime();
       waitNanos = Math.min(nextTickNanos - now, publisher.flushDeferredIfDue(now));
       boolean idle = !writing && !session.isReading();
       if (idle) {
@@ -142,7 +149,7 @@ final class PeerConnection {
       lock.unlock();
     }
     if (batching) {
-      LockSupport.parkNanos(BATCHING_PAUSE_NANOS);
+      runtime.sleep(BATCHING_PAUSE);
     }
     socket.await(SelectionKey.OP_READ | (unsent ? SelectionKey.OP_WRITE : 0), waitNanos);
   }
@@ -152,13 +159,13 @@ final class PeerConnection {
       return;
     }
     boolean requested = readRequested.getAndSet(false);
-    if (!requested && nanosUntilPeriodicRead(System.nanoTime()) > 0) {
+    if (!requested && nanosUntilPeriodicRead(runtime.nanoTime()) > 0) {
       return;
     }
     SocketAddress adminSocket = config.adminSocket();
     if (!requested && adminSocket != null && session.shouldScan()) {
       scanning = true;
-      Threads.startDaemon("ssyncd-haproxy-scan", new KeyScan(this, adminSocket));
+      runtime.start("ssyncd-haproxy-scan", new KeyScan(runtime, this, adminSocket));
     } else {
       session.startRead(/* mayDelete= */ session.isAbsenceDeletion());
     }
@@ -169,7 +176,7 @@ final class PeerConnection {
   }
 
   private boolean tickIfDue() throws IOException {
-    if (System.nanoTime() - nextTickNanos < 0) {
+    if (runtime.nanoTime() - nextTickNanos < 0) {
       return false;
     }
     if (++silentTicks > MAX_SILENT_TICKS) {
@@ -180,13 +187,13 @@ final class PeerConnection {
     session.tables.onTick();
     if (session.tables.cleared.size() > 0 && config.nowMs() >= nextLossPollMs) {
       nextLossPollMs = Long.MAX_VALUE;
-      Threads.startDaemon("ssyncd-haproxy-losses", new LossPoll(config, this));
+      runtime.start("ssyncd-haproxy-losses", new LossPoll(runtime, config, this));
     }
     // During a read, HAProxy holds back the live updates that could refresh an expiring record.
     if (session.isReady() && !session.isReading()) {
       StickEntryExpiry.sweep(config, publisher, session.tables);
     }
-    nextTickNanos = System.nanoTime() + TICK_NANOS;
+    nextTickNanos = runtime.nanoTime() + TICK_NANOS;
     return true;
   }
 

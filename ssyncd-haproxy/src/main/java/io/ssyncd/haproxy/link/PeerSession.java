@@ -7,6 +7,7 @@ import io.ssyncd.haproxy.peers.PeerProtocol;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.TableDefinition;
 import io.ssyncd.haproxy.peers.UnknownServerRecovery;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.OpaqueKey;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +48,7 @@ final class PeerSession implements PeerDecoder.Listener {
     AWAITING_BARRIER
   }
 
+  private final MemberRuntime runtime;
   final PeerEncoder encoder = new PeerEncoder();
   final LocalTables tables;
   final UnknownServerRecovery recovery;
@@ -59,8 +61,8 @@ final class PeerSession implements PeerDecoder.Listener {
   private long entriesInPass;
   private long entriesInLastRead;
   private long completedReads;
-  private long lastReadNanos = System.nanoTime();
-  private long lastGrowthNanos = lastReadNanos;
+  private long lastReadNanos;
+  private long lastGrowthNanos;
   private long barriersSent;
   private long barriersPassed;
   private long liveUpdatesSinceRead;
@@ -71,7 +73,11 @@ final class PeerSession implements PeerDecoder.Listener {
   /**
    * @param onlyPeer whether ssyncd is known to be HAProxy's only remote peer
    */
-  PeerSession(LocalTables tables, UnknownServerRecovery recovery, boolean onlyPeer) {
+  PeerSession(
+      MemberRuntime runtime, LocalTables tables, UnknownServerRecovery recovery, boolean onlyPeer) {
+    this.runtime = runtime;
+    this.lastReadNanos = runtime.nanoTime();
+    this.lastGrowthNanos = lastReadNanos;
     this.onlyPeer = onlyPeer;
     this.tables = tables;
     this.recovery = recovery;
@@ -232,7 +238,7 @@ final class PeerSession implements PeerDecoder.Listener {
     recovery.onReadCompleted();
     phase = ReadPhase.IDLE;
     completedReads++;
-    lastReadNanos = System.nanoTime();
+    lastReadNanos = runtime.nanoTime();
     // New clients also add entries, but they cause live updates, which the old process does not.
     if (entriesInPass > entriesInLastRead + liveUpdatesSinceRead) {
       lastGrowthNanos = lastReadNanos;
@@ -264,7 +270,7 @@ final class PeerSession implements PeerDecoder.Listener {
       resolveMissing(/* mayDelete= */ true);
     }
     tables.cleared.onCheckCompleted();
-    lastReadNanos = System.nanoTime();
+    lastReadNanos = runtime.nanoTime();
     entriesInLastRead = (long) tables.size() + tables.summed().ownSize();
   }
 

@@ -4,6 +4,7 @@ import io.ssyncd.haproxy.active.ConflictResolver;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.haproxy.table.TableMirror;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -21,6 +22,7 @@ import org.jspecify.annotations.Nullable;
 public final class PeerWriter implements AutoCloseable {
   private static final long RECENT_READ_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
+  private final MemberRuntime runtime;
   private final PeerConnection connection;
   private final PeerSession session;
 
@@ -33,7 +35,8 @@ public final class PeerWriter implements AutoCloseable {
     }
   }
 
-  private PeerWriter(PeerConnection connection) {
+  private PeerWriter(MemberRuntime runtime, PeerConnection connection) {
+    this.runtime = runtime;
     this.connection = connection;
     this.session = connection.session;
   }
@@ -41,7 +44,8 @@ public final class PeerWriter implements AutoCloseable {
   /**
    * Waits until the connection is ready and no other writer is open. A full read may be running.
    */
-  static PeerWriter open(PeerConnection connection) throws IOException, InterruptedException {
+  static PeerWriter open(MemberRuntime runtime, PeerConnection connection)
+      throws IOException, InterruptedException {
     connection.lock.lockInterruptibly();
     try {
       connection.await(
@@ -54,7 +58,7 @@ public final class PeerWriter implements AutoCloseable {
       throw e;
     }
     connection.writing = true;
-    return new PeerWriter(connection);
+    return new PeerWriter(runtime, connection);
   }
 
   public LocalTables tables() {
@@ -79,7 +83,7 @@ public final class PeerWriter implements AutoCloseable {
     int limit = tables().sizeLimit(scope);
     int excess = entryCount(scope) - limit;
     return excess > limit / 100
-        || (excess >= 0 && session.nanosSinceLastRead(System.nanoTime()) > RECENT_READ_NANOS);
+        || (excess >= 0 && session.nanosSinceLastRead(runtime.nanoTime()) > RECENT_READ_NANOS);
   }
 
   /** Returns whether this leader has queued the deletion of a record that HAProxy has lost. */

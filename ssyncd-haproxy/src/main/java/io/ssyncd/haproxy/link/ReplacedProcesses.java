@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.link;
 
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.OpaqueKey;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,9 +21,9 @@ final class ReplacedProcesses {
   /** Bounds the memory if the transfer of every reload fails. */
   private static final int MAX_PROCESSES = 2;
 
-  private static final class Replaced {
+  private final class Replaced {
     final LocalTables tables;
-    final long replacedNanos = System.nanoTime();
+    final long replacedNanos = runtime.nanoTime();
     boolean mayStillSend;
 
     Replaced(LocalTables tables) {
@@ -30,7 +31,12 @@ final class ReplacedProcesses {
     }
   }
 
+  private final MemberRuntime runtime;
   private final List<Replaced> newestFirst = new ArrayList<>();
+
+  ReplacedProcesses(MemberRuntime runtime) {
+    this.runtime = runtime;
+  }
 
   void add(LocalTables tables) {
     newestFirst.add(0, new Replaced(tables));
@@ -62,7 +68,7 @@ final class ReplacedProcesses {
   }
 
   void removeExpired() {
-    newestFirst.removeIf(each -> System.nanoTime() - each.replacedNanos >= RETENTION_NANOS);
+    newestFirst.removeIf(each -> runtime.nanoTime() - each.replacedNanos >= RETENTION_NANOS);
   }
 
   /**

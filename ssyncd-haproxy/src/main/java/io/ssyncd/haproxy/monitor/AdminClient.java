@@ -9,9 +9,11 @@ import io.ssyncd.haproxy.admin.StickRules;
 import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.override.OverrideEndpoint;
 import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.io.IOException;
@@ -26,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.locks.Lock;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -36,7 +39,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Reads servers, stick rules and table sizes through {@code haproxy.admin-socket}, and ends the
  * hold. Does nothing if that setting is absent. A failure is reported by {@link #problem}, and
- * never stops replication. Thread-safe; the synchronized methods block.
+ * never stops replication. Thread-safe; the methods that use the socket block.
  */
 public final class AdminClient {
   /** The variable for which the hold rule of the guide waits. */
@@ -54,6 +57,7 @@ public final class AdminClient {
     void run(AdminSocket socket) throws IOException, InterruptedException;
   }
 
+  private final MemberRuntime runtime;
   private final @Nullable SocketAddress address;
   private volatile @Nullable List<Server> servers;
   private volatile @Nullable PeerEndpoints peers;
@@ -67,7 +71,11 @@ public final class AdminClient {
   private volatile Map<String, Integer> byteRateFactors = Map.of();
   private volatile @Nullable String whyRulesAreUnknown;
   private volatile @Nullable String problem;
-  private @Nullable Long failingSinceNanos;
+
+  /** Held during each use of the socket. Guards the following fields. */
+  private final Lock lock;
+
+  private final GracePeriod failing = new GracePeriod(GRACE);
   private boolean transferComplete;
   private String sectionName = "";
   private @Nullable LocalTables inspected;
@@ -75,7 +83,9 @@ public final class AdminClient {
   private boolean rulesAreDue;
   private @Nullable Instant rulesProcessStart;
 
-  AdminClient(HaproxyConfig config) {
+  AdminClient(MemberRuntime runtime, HaproxyConfig config) {
+    this.runtime = runtime;
+    this.lock = runtime.newLock();
     this.address = config.adminSocket();
   }
 
@@ -129,18 +139,23 @@ public final class AdminClient {
    * Reads a new process's servers and table sizes. Returns whether that process has provably
    * received all entries of its predecessor.
    */
-  synchronized boolean inspectNewProcess(LocalTables tables) throws InterruptedException {
-    boolean succeeded = attempt(socket -> inspect(socket, tables));
-    if (!succeeded) {
-      // The previous process may have had other IDs.
-      servers = null;
-      unsharedTables = List.of();
+  boolean inspectNewProcess(LocalTables tables) throws InterruptedException {
+    lock.lock();
+    try {
+      boolean succeeded = attempt(socket -> inspect(socket, tables));
+      if (!succeeded) {
+        // The previous process may have had other IDs.
+        servers = null;
+        unsharedTables = List.of();
+      }
+      return succeeded && transferComplete;
+    } finally {
+      lock.unlock();
     }
-    return succeeded && transferComplete;
   }
 
   /** Lets the clients of a process whose tables are filled proceed. Returns false on failure. */
-  public synchronized boolean releaseHold(LocalTables tables) throws InterruptedException {
+  public boolean releaseHold(LocalTables tables) throws InterruptedException {
     return attempt(socket -> release(socket, tables));
   }
 
@@ -148,7 +163,7 @@ public final class AdminClient {
    * Reads the servers and the numbers of entries again, and repeats what has failed for the current
    * process.
    */
-  synchronized void poll(LocalTables tables) throws InterruptedException {
+  void poll(LocalTables tables) throws InterruptedException {
     boolean unused =
         attempt(
             socket -> {
@@ -283,12 +298,14 @@ public final class AdminClient {
     if (address == null) {
       return false;
     }
-    try (AdminSocket socket = AdminSocket.open(address)) {
+    lock.lock();
+    try (AdminSocket socket = AdminSocket.open(runtime, address)) {
       commands.run(socket);
+      failing.reset();
+      problem = null;
+      return true;
     } catch (IOException e) {
-      long now = System.nanoTime();
-      failingSinceNanos = failingSinceNanos == null ? Long.valueOf(now) : failingSinceNanos;
-      if (now - failingSinceNanos >= GRACE.toNanos()) {
+      if (failing.update(true, runtime.nanoTime())) {
         String text =
             ("ssyncd cannot use HAProxy's admin socket %s (%s). Servers are not compared. If"
                     + " haproxy.cfg has the hold, each reload delays clients until its time limit.")
@@ -300,10 +317,9 @@ public final class AdminClient {
         servers = null;
       }
       return false;
+    } finally {
+      lock.unlock();
     }
-    failingSinceNanos = null;
-    problem = null;
-    return true;
   }
 
   /** Returns whether ssyncd's peers section is known to list other peers too. */

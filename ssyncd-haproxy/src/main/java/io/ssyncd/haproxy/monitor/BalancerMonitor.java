@@ -10,6 +10,7 @@ import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
@@ -39,15 +40,16 @@ import java.util.stream.Stream;
 public final class BalancerMonitor {
   private static final long ADMIN_POLL_NANOS = Duration.ofMillis(750).toNanos();
 
+  private final MemberRuntime runtime;
   public final AdminClient admin;
-  public final InventoryExchange exchange = new InventoryExchange();
+  public final InventoryExchange exchange;
 
   private final HaproxyConfig config;
   private final HaproxyLink link;
   private final ServerComparison comparison;
   private final LocalServicesFile localServices;
-  private long lastPollNanos = System.nanoTime() - ADMIN_POLL_NANOS;
-  private long rulesEqualNanos = System.nanoTime();
+  private long lastPollNanos;
+  private long rulesEqualNanos;
   private volatile Findings findings = new Findings();
   private volatile ServerLookup lookup = ServerLookup.EMPTY;
 
@@ -65,10 +67,18 @@ public final class BalancerMonitor {
   /** The unknown servers for which the other balancers have already been asked. */
   private final Set<TableAndServer> askedFor = ConcurrentHashMap.newKeySet();
 
-  public BalancerMonitor(HaproxyConfig config, HaproxyLink link, LocalServicesFile localServices) {
+  public BalancerMonitor(
+      MemberRuntime runtime,
+      HaproxyConfig config,
+      HaproxyLink link,
+      LocalServicesFile localServices) {
+    this.runtime = runtime;
+    this.exchange = new InventoryExchange(runtime);
+    this.lastPollNanos = runtime.nanoTime() - ADMIN_POLL_NANOS;
+    this.rulesEqualNanos = runtime.nanoTime();
     this.config = config;
     this.link = link;
-    this.admin = new AdminClient(config);
+    this.admin = new AdminClient(runtime, config);
     this.localServices = localServices;
     this.comparison =
         new ServerComparison(
@@ -157,8 +167,8 @@ public final class BalancerMonitor {
   }
 
   private Findings check(LocalTables tables, TableView state) throws InterruptedException {
-    if (System.nanoTime() - lastPollNanos >= ADMIN_POLL_NANOS) {
-      lastPollNanos = System.nanoTime();
+    if (runtime.nanoTime() - lastPollNanos >= ADMIN_POLL_NANOS) {
+      lastPollNanos = runtime.nanoTime();
       admin.poll(tables);
     }
     OtherBalancers others = exchange.view();
@@ -178,7 +188,7 @@ public final class BalancerMonitor {
         lookup,
         others,
         keys,
-        System.nanoTime(),
+        runtime.nanoTime(),
         found);
     localServices.store(comparison.establishedServices());
     if (servers != null) {
@@ -233,7 +243,7 @@ public final class BalancerMonitor {
         own == null || reference == null
             ? Collections.emptySortedMap()
             : own.findDifferencesFrom(reference);
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     if (differences.isEmpty()) {
       rulesEqualNanos = now;
     } else if (now - rulesEqualNanos >= ServerComparison.DIFFERENCE_DELAY.toNanos()) {

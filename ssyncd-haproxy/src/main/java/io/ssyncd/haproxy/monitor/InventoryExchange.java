@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.monitor;
 
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -16,7 +17,6 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,15 +40,15 @@ public final class InventoryExchange {
   /** Outlasts an election, during which the standbys compare themselves with the last leader. */
   private static final long MAX_AGE_NANOS = Duration.ofSeconds(3).toNanos();
 
-  private static final long REFRESH_TIMEOUT_MS = 200;
+  private static final Duration REFRESH_TIMEOUT = Duration.ofMillis(200);
 
   private static final Logger log = LoggerFactory.getLogger(InventoryExchange.class);
 
-  private static final class Peer {
+  private final class Peer {
     @Nullable Inventory inventory;
     long checksum = -1;
     @Nullable Long respondedNanos;
-    long requestedNanos = System.nanoTime() - POLL_NANOS;
+    long requestedNanos = runtime.nanoTime() - POLL_NANOS;
     boolean requestInFlight;
 
     boolean isCurrent(long nowNanos) {
@@ -56,12 +56,17 @@ public final class InventoryExchange {
     }
   }
 
+  private final MemberRuntime runtime;
   private final Map<String, Peer> peers = new HashMap<>();
   private volatile @Nullable PeerEndpoints cluster;
   private @Nullable String lastLeader;
   private @Nullable Inventory own;
   private volatile byte[] ownResponse = {};
   private volatile int encodedBytes;
+
+  public InventoryExchange(MemberRuntime runtime) {
+    this.runtime = runtime;
+  }
 
   public void setPeers(PeerEndpoints endpoints) {
     cluster = endpoints;
@@ -108,9 +113,7 @@ public final class InventoryExchange {
 
   /** Asks all balancers now, and waits briefly for their responses. */
   void refresh() {
-    request(/* force= */ true)
-        .completeOnTimeout(null, REFRESH_TIMEOUT_MS, TimeUnit.MILLISECONDS)
-        .join();
+    runtime.join(runtime.completeOnTimeout(request(/* force= */ true), null, REFRESH_TIMEOUT));
   }
 
   private CompletableFuture<Void> request(boolean force) {
@@ -134,11 +137,11 @@ public final class InventoryExchange {
 
   private synchronized byte[] beginRequestIfDue(String member, boolean force) {
     Peer peer = peers.computeIfAbsent(member, name -> new Peer());
-    if (!force && (peer.requestInFlight || System.nanoTime() - peer.requestedNanos < POLL_NANOS)) {
+    if (!force && (peer.requestInFlight || runtime.nanoTime() - peer.requestedNanos < POLL_NANOS)) {
       return new byte[0];
     }
     peer.requestInFlight = true;
-    peer.requestedNanos = System.nanoTime();
+    peer.requestedNanos = runtime.nanoTime();
     return ByteBuffer.allocate(1 + Long.BYTES).put(REQUEST_TYPE).putLong(peer.checksum).array();
   }
 
@@ -159,7 +162,7 @@ public final class InventoryExchange {
             Inventory.decode(Arrays.copyOfRange(response, Long.BYTES, response.length));
         peer.checksum = ByteBuffer.wrap(response).getLong();
       }
-      peer.respondedNanos = System.nanoTime();
+      peer.respondedNanos = runtime.nanoTime();
     } catch (IOException e) {
       log.debug("The list of servers from {} is unreadable: {}", member, e.toString());
     }
@@ -174,7 +177,7 @@ public final class InventoryExchange {
 
   private synchronized OtherBalancers view(
       boolean leading, @Nullable String leader, Set<String> reachable) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     lastLeader = leader == null ? lastLeader : leader;
     SortedMap<String, Inventory> inventories = new TreeMap<>();
     Set<String> silent = new HashSet<>(reachable);

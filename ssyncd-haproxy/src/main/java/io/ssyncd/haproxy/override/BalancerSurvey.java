@@ -1,10 +1,10 @@
 package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import java.io.IOException;
 import java.time.Duration;
@@ -17,14 +17,12 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.Future;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -55,24 +53,22 @@ public final class BalancerSurvey {
    */
   public record Report(Outcome outcome, String text) {}
 
+  private final MemberRuntime runtime;
   private final OverrideConfig config;
   private final Predicate<Instant> hasOverrides;
-  private final ThreadPoolExecutor reader =
-      new ThreadPoolExecutor(
-          0,
-          1,
-          1,
-          TimeUnit.MINUTES,
-          new ArrayBlockingQueue<>(MAX_QUEUED),
-          Threads.daemonFactory("ssyncd-haproxy-survey"));
+  private final ExecutorService reader;
+  private final AtomicInteger queued = new AtomicInteger();
   private final AtomicLong refusals = new AtomicLong();
+  private volatile boolean used;
   private volatile @Nullable PeerEndpoints peers;
   private volatile @Nullable ProposalChannel channel;
 
   /**
    * @param hasOverrides tells whether the process with this start time has been written
    */
-  BalancerSurvey(OverrideConfig config, Predicate<Instant> hasOverrides) {
+  BalancerSurvey(MemberRuntime runtime, OverrideConfig config, Predicate<Instant> hasOverrides) {
+    this.runtime = runtime;
+    this.reader = runtime.newPool("ssyncd-haproxy-survey", 1, MAX_QUEUED);
     this.hasOverrides = hasOverrides;
     this.config = config;
   }
@@ -89,7 +85,7 @@ public final class BalancerSurvey {
   public Optional<DeploymentGoal> resolve(DeploymentGoal goal)
       throws IOException, InterruptedException {
     try {
-      return read(goal::resolve).get(TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
+      return runtime.await(read(goal::resolve), TIMEOUT);
     } catch (ExecutionException e) {
       throw new IOException(Objects.requireNonNull(e.getCause()).getMessage(), e);
     } catch (TimeoutException e) {
@@ -113,7 +109,7 @@ public final class BalancerSurvey {
     }
     balancers.removeAll(skipped);
     byte[] request = goal.encode(new Encoder().putByte(REQUEST_TYPE)).toArray();
-    Map<String, Future<byte[]>> responses = new HashMap<>();
+    Map<String, CompletableFuture<byte[]>> responses = new HashMap<>();
     for (String member : balancers) {
       responses.put(
           member,
@@ -121,16 +117,18 @@ public final class BalancerSurvey {
     }
     SortedMap<String, Report> reports = new TreeMap<>();
     skipped.forEach(member -> reports.put(member, new Report(Outcome.SKIPPED, "skipped")));
-    long deadline = System.nanoTime() + TIMEOUT.toNanos();
-    for (Map.Entry<String, Future<byte[]>> response : responses.entrySet()) {
+    long deadline = runtime.nanoTime() + TIMEOUT.toNanos();
+    for (Map.Entry<String, CompletableFuture<byte[]>> response : responses.entrySet()) {
       reports.put(response.getKey(), await(response.getValue(), deadline));
     }
     return reports;
   }
 
-  private static Report await(Future<byte[]> response, long deadline) throws InterruptedException {
+  private Report await(CompletableFuture<byte[]> response, long deadline)
+      throws InterruptedException {
     try {
-      Decoder from = new Decoder(response.get(deadline - System.nanoTime(), TimeUnit.NANOSECONDS));
+      Decoder from =
+          new Decoder(runtime.await(response, Duration.ofNanos(deadline - runtime.nanoTime())));
       return from.hasRemaining()
           ? new Report(Outcome.valueOf(from.getName()), from.getName())
           : new Report(
@@ -163,10 +161,13 @@ public final class BalancerSurvey {
 
   private <T> CompletableFuture<T> read(Query<T> query) {
     CompletableFuture<T> result = new CompletableFuture<>();
+    used = true;
+    queued.incrementAndGet();
     try {
       reader.execute(
           () -> {
-            try (AdminSocket socket = AdminSocket.open(config.adminSocket())) {
+            queued.decrementAndGet();
+            try (AdminSocket socket = AdminSocket.open(runtime, config.adminSocket())) {
               result.complete(query.run(socket));
             } catch (IOException | RuntimeException e) {
               result.completeExceptionally(
@@ -176,6 +177,7 @@ public final class BalancerSurvey {
             }
           });
     } catch (RejectedExecutionException e) {
+      queued.decrementAndGet();
       refusals.incrementAndGet();
       result.completeExceptionally(new IOException("too many commands are waiting for HAProxy", e));
     }
@@ -184,11 +186,11 @@ public final class BalancerSurvey {
 
   /** Returns nothing before the first request. */
   Optional<NodeStatus.QueueStatus> queue() {
-    return reader.getTaskCount() == 0
+    return !used
         ? Optional.empty()
         : Optional.of(
             new NodeStatus.QueueStatus(
-                "overrides wait", reader.getQueue().size(), MAX_QUEUED, refusals.get()));
+                "overrides wait", Math.min(queued.get(), MAX_QUEUED), MAX_QUEUED, refusals.get()));
   }
 
   /** Unfinished requests time out. */

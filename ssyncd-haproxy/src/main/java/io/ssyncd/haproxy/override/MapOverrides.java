@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import java.util.List;
 
@@ -26,8 +27,9 @@ final class MapOverrides extends OverrideKind {
   }
 
   @Override
-  RuntimeState newState(OverrideConfig config, RuntimeState.Succession succession) {
-    return new MapStates(config.selection(), succession);
+  RuntimeState newState(
+      MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession) {
+    return new MapStates(runtime, config.selection(), succession);
   }
 
   @Override

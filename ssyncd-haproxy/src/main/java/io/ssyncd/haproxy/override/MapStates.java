@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.override;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.override.MapListing.Listed;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -51,6 +52,7 @@ final class MapStates implements RuntimeState {
 
   private record LastRead(Listed listed, long nanos) {}
 
+  private final MemberRuntime runtime;
   private final MapGlobs selection;
   private final MapListing listing;
   private final boolean watchedSinceStart;
@@ -77,7 +79,8 @@ final class MapStates implements RuntimeState {
   /** Whether the state files were missing, so that only the records show what has ended here. */
   private final boolean historyLost;
 
-  MapStates(MapGlobs selection, Succession succession) {
+  MapStates(MemberRuntime runtime, MapGlobs selection, Succession succession) {
+    this.runtime = runtime;
     self = succession.member();
     historyLost =
         succession.predecessor() instanceof MapStates last
@@ -132,7 +135,7 @@ final class MapStates implements RuntimeState {
       map.discardPlan();
       if ((hasRead && isDue(map.scope, each.getValue(), pauseNanos))
           || (force.test(map.scope) && !oversized.contains(map.scope))) {
-        LastRead last = lastReads.put(map.scope, new LastRead(each.getValue(), System.nanoTime()));
+        LastRead last = lastReads.put(map.scope, new LastRead(each.getValue(), runtime.nanoTime()));
         if (last != null
             && last.listed().equals(each.getValue())
             && !oversized.contains(map.scope)
@@ -177,7 +180,7 @@ final class MapStates implements RuntimeState {
   private boolean isDue(Scope scope, Listed listed, long pauseNanos) {
     LastRead last = lastReads.get(scope);
     return last == null
-        || System.nanoTime() - last.nanos()
+        || runtime.nanoTime() - last.nanos()
             >= (oversized.contains(scope)
                 ? OVERSIZED_PAUSE.toNanos()
                 : last.listed().equals(listed) ? pauseNanos : pauseNanos / SPEED_UP);
@@ -204,7 +207,7 @@ final class MapStates implements RuntimeState {
 
   private void pollFiles() {
     for (WatchedMap map : withinLimits()) {
-      historyOf(map.scope).poll(map.commands.acl(), !mayHoldClients, System.currentTimeMillis());
+      historyOf(map.scope).poll(map.commands.acl(), !mayHoldClients, runtime.currentTimeMillis());
     }
   }
 

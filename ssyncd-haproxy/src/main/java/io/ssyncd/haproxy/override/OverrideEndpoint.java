@@ -1,6 +1,5 @@
 package io.ssyncd.haproxy.override;
 
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
@@ -13,6 +12,7 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.peer.ProposingEndpoint;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -32,8 +32,11 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The source, the sink and the readiness check for one kind of overrides. One thread does all work
@@ -54,12 +57,15 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   private static final Duration MAX_SETTLING = Duration.ofSeconds(10);
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
+  private static final Logger log = LoggerFactory.getLogger(OverrideEndpoint.class);
+
+  private final MemberRuntime runtime;
   private final OverrideConfig config;
   private final OutdatedKeys outdatedKeys = new OutdatedKeys();
   private final ProposalArbiter arbiter = new ProposalArbiter();
   private final BalancerSurvey survey;
   private volatile @Nullable ProposalChannel channel;
-  private volatile @Nullable Thread thread;
+  private volatile MemberRuntime.@Nullable Worker thread;
   private volatile OverrideSynchronizer.@Nullable Status status;
 
   // The following fields are guarded by this object's monitor.
@@ -71,11 +77,13 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   private boolean closed;
   private long pollsStarted;
   private long pollsEnded;
-  private long settledNanos = System.nanoTime();
+  private long settledNanos;
 
-  OverrideEndpoint(OverrideConfig config) {
+  OverrideEndpoint(MemberRuntime runtime, OverrideConfig config) {
+    this.runtime = runtime;
+    this.settledNanos = runtime.nanoTime();
     this.config = config;
-    survey = new BalancerSurvey(config, this::hasOverrides);
+    survey = new BalancerSurvey(runtime, config, this::hasOverrides);
   }
 
   private synchronized boolean hasOverrides(Instant started) {
@@ -90,14 +98,12 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   public void setProposalChannel(ProposalChannel newChannel) {
     channel = newChannel;
     survey.setChannel(newChannel);
-    Thread started = Threads.newDaemon("ssyncd-" + config.kind().word(), () -> run(newChannel));
-    thread = started;
-    started.start();
+    thread = runtime.start("ssyncd-" + config.kind().word(), () -> run(newChannel));
   }
 
   private void run(ProposalChannel proposals) {
     try (OverrideSynchronizer synchronizer =
-        new OverrideSynchronizer(config, proposals, outdatedKeys, new PollListener())) {
+        new OverrideSynchronizer(runtime, config, proposals, outdatedKeys, new PollListener())) {
       for (boolean last = false; !last; ) {
         boolean all;
         synchronized (this) {
@@ -129,36 +135,41 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
     public void onApplied(Instant started) {
       synchronized (OverrideEndpoint.this) {
         appliedProcess = started;
-        OverrideEndpoint.this.notifyAll();
+        runtime.wakeAll(OverrideEndpoint.this);
       }
     }
   }
 
   /** Lets the parts of a large change arrive first, so that they take effect together. */
   private synchronized void awaitNextPoll() throws InterruptedException {
-    long deadline = System.nanoTime() + (pollsStarted == 0 ? 0 : POLL_INTERVAL.toNanos());
-    while (!pollRequested && !closed && System.nanoTime() < deadline) {
-      TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+    long deadline = runtime.nanoTime() + (pollsStarted == 0 ? 0 : POLL_INTERVAL.toNanos());
+    while (!pollRequested && !closed && runtime.nanoTime() < deadline) {
+      waitUntil(deadline);
     }
-    deadline = System.nanoTime() + MAX_SETTLING.toNanos();
+    deadline = runtime.nanoTime() + MAX_SETTLING.toNanos();
     while (!closed
         && !readAll
         && holdsWaiting == 0
-        && System.nanoTime() < Math.min(settledNanos, deadline)) {
-      TimeUnit.NANOSECONDS.timedWait(this, Math.min(settledNanos, deadline) - System.nanoTime());
+        && runtime.nanoTime() < Math.min(settledNanos, deadline)) {
+      waitUntil(Math.min(settledNanos, deadline));
     }
+  }
+
+  /** Needs this object's monitor, and can return early. */
+  private void waitUntil(long deadline) throws InterruptedException {
+    runtime.waitOn(this, Duration.ofNanos(deadline - runtime.nanoTime()));
   }
 
   private synchronized void publish(OverrideSynchronizer.Status result) {
     status = result;
     appliedProcess = result.applied();
     pollsEnded = pollsStarted;
-    notifyAll();
+    runtime.wakeAll(this);
   }
 
   private synchronized void requestPoll() {
     pollRequested = true;
-    notifyAll();
+    runtime.wakeAll(this);
   }
 
   /** Returns the result of a poll that starts after this call, or null after the deadline. */
@@ -170,8 +181,8 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   private synchronized OverrideSynchronizer.@Nullable Status awaitPoll(long number, long deadline)
       throws InterruptedException {
-    while (pollsEnded < number && System.nanoTime() < deadline) {
-      TimeUnit.NANOSECONDS.timedWait(this, deadline - System.nanoTime());
+    while (pollsEnded < number && runtime.nanoTime() < deadline) {
+      waitUntil(deadline);
     }
     return pollsEnded < number ? null : status;
   }
@@ -183,16 +194,16 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
    * @return false if that takes too long
    */
   public synchronized boolean awaitApplied(Instant started) throws InterruptedException {
-    long deadline = System.nanoTime() + MAX_WAIT.toNanos();
+    long deadline = runtime.nanoTime() + MAX_WAIT.toNanos();
     holdsWaiting++;
     try {
-      while (!started.equals(appliedProcess) && System.nanoTime() < deadline) {
+      while (!started.equals(appliedProcess) && runtime.nanoTime() < deadline) {
         // The request repeats, because the previous process may not have been told to stop yet.
         pollRequested = true;
-        notifyAll();
-        for (long end = System.nanoTime() + RETRY_DELAY.toNanos();
-            !started.equals(appliedProcess) && System.nanoTime() < end; ) {
-          TimeUnit.NANOSECONDS.timedWait(this, end - System.nanoTime());
+        runtime.wakeAll(this);
+        for (long end = runtime.nanoTime() + RETRY_DELAY.toNanos();
+            !started.equals(appliedProcess) && runtime.nanoTime() < end; ) {
+          waitUntil(end);
         }
       }
     } finally {
@@ -203,7 +214,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   @Override
   public synchronized boolean queuePendingChanges() throws InterruptedException {
-    long deadline = System.nanoTime() + MAX_WAIT.toNanos();
+    long deadline = runtime.nanoTime() + MAX_WAIT.toNanos();
     readAll = true;
     OverrideSynchronizer.Status result = pollNow(deadline);
     while (result != null && result.pending() > 0) {
@@ -221,7 +232,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
         held,
         state,
         Objects.requireNonNull(channel).balancers(),
-        System.currentTimeMillis());
+        runtime.currentTimeMillis());
   }
 
   @Override
@@ -244,7 +255,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
     }
     if (own > 0 || mutations.isEmpty()) {
       synchronized (this) {
-        settledNanos = own < LARGE_BATCH ? settledNanos : System.nanoTime() + BATCH_GAP.toNanos();
+        settledNanos = own < LARGE_BATCH ? settledNanos : runtime.nanoTime() + BATCH_GAP.toNanos();
         requestPoll();
       }
     }
@@ -254,7 +265,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   @Override
   public List<ScopeReport> write(WriteOrder order) throws InterruptedException {
     boolean byOperator = !order.isStandbySync() && !order.promotion();
-    OverrideSynchronizer.Status result = pollNow(System.nanoTime() + MAX_WAIT.toNanos());
+    OverrideSynchronizer.Status result = pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
     List<ScopeReport> reports = new ArrayList<>();
     for (Map.Entry<Scope, Integer> each : order.table().counts().entrySet()) {
       if (feed().covers(each.getKey()) && order.wants(each.getKey())) {
@@ -281,14 +292,14 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) throws InterruptedException {
     outdatedKeys.addAll();
-    var unused = pollNow(System.nanoTime() + MAX_WAIT.toNanos());
+    var unused = pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
     return Collections.emptySortedMap();
   }
 
   @Override
   public synchronized void forgetDeleted(TableView table) throws InterruptedException {
     // The first poll removes the keys from HAProxy, and the second from the state files.
-    var unused = pollNow(System.nanoTime() + MAX_WAIT.toNanos());
+    var unused = pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
     purged = true;
     requestPoll();
   }
@@ -296,8 +307,8 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   @Override
   public Optional<Readiness> readiness(TableView table) {
     OverrideSynchronizer.Status now = status;
-    Thread polling = thread;
-    if (polling != null && polling.getState() == Thread.State.TERMINATED) {
+    MemberRuntime.Worker polling = thread;
+    if (polling != null && polling.ended().isDone()) {
       return Optional.of(Readiness.notReady("the polling of HAProxy has failed; see the log"));
     }
     return Optional.of(
@@ -397,18 +408,26 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
     survey.close();
     synchronized (this) {
       closed = true;
-      notifyAll();
+      runtime.wakeAll(this);
     }
-    Thread polling = thread;
+    MemberRuntime.Worker polling = thread;
     if (polling != null) {
       try {
-        polling.join(MAX_WAIT.toMillis());
+        awaitEnd(polling);
         polling.interrupt();
-        polling.join(MAX_WAIT.toMillis());
+        awaitEnd(polling);
       } catch (InterruptedException e) {
         polling.interrupt();
         Thread.currentThread().interrupt();
       }
+    }
+  }
+
+  private void awaitEnd(MemberRuntime.Worker polling) throws InterruptedException {
+    try {
+      runtime.await(polling.ended(), MAX_WAIT);
+    } catch (ExecutionException | TimeoutException e) {
+      log.debug("The last poll of {} has not ended in time.", config.kind().word(), e);
     }
   }
 }

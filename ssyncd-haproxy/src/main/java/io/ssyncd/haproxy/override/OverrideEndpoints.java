@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.override;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for one kind of overrides, and defines how they are displayed. */
 public final class OverrideEndpoints implements EndpointFactory {
+  private final MemberRuntime runtime;
   private final OverrideKind descriptor;
   private final @Nullable OverrideConfig config;
   private final EndpointFactory stickTables;
@@ -25,7 +27,11 @@ public final class OverrideEndpoints implements EndpointFactory {
    * @param stickTables the factory for the same HAProxy's stick tables
    */
   public OverrideEndpoints(
-      OverrideKind descriptor, @Nullable OverrideConfig config, EndpointFactory stickTables) {
+      MemberRuntime runtime,
+      OverrideKind descriptor,
+      @Nullable OverrideConfig config,
+      EndpointFactory stickTables) {
+    this.runtime = runtime;
     this.descriptor = descriptor;
     this.config = config;
     this.stickTables = stickTables;
@@ -45,7 +51,7 @@ public final class OverrideEndpoints implements EndpointFactory {
     if (config == null) {
       throw new IllegalArgumentException("its setting, " + descriptor.settingName() + ", is empty");
     }
-    return new OverrideEndpoint(config);
+    return new OverrideEndpoint(runtime, config);
   }
 
   @Override

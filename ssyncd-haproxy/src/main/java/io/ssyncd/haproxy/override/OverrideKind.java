@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import java.util.List;
 
@@ -43,7 +44,8 @@ public abstract sealed class OverrideKind permits ServerOverrides, MapOverrides 
   public abstract boolean allowsBlanksInNames();
 
   /** Returns the state of an HAProxy process that has not been read yet. */
-  abstract RuntimeState newState(OverrideConfig config, RuntimeState.Succession succession);
+  abstract RuntimeState newState(
+      MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession);
 
   /** Returns the fields by which commands show and select a key. */
   abstract Fields describeKey(String key);

@@ -5,6 +5,7 @@ import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.readiness.Findings;
@@ -74,11 +75,12 @@ final class OverrideSynchronizer implements AutoCloseable {
     void onApplied(Instant started);
   }
 
+  private final MemberRuntime runtime;
   private final OverrideConfig config;
   private final ProposalChannel channel;
   private final ProposalSender sender;
   private final StateFiles files;
-  private final long openedNanos = System.nanoTime();
+  private final long openedNanos;
   private final OverrideLedger ledger;
   private final OutdatedKeys outdatedKeys;
   private final Listener listener;
@@ -114,8 +116,8 @@ final class OverrideSynchronizer implements AutoCloseable {
   private @Nullable String saveProblem;
 
   private @Nullable String socketProblem;
-  private long connectedNanos = openedNanos;
-  private long replicatedNanos = openedNanos;
+  private long connectedNanos;
+  private long replicatedNanos;
   private long polledMs;
   private long changes;
 
@@ -123,15 +125,20 @@ final class OverrideSynchronizer implements AutoCloseable {
    * @param outdatedKeys must receive each key that changes in the replica
    */
   OverrideSynchronizer(
+      MemberRuntime runtime,
       OverrideConfig config,
       ProposalChannel channel,
       OutdatedKeys outdatedKeys,
       Listener listener) {
+    this.runtime = runtime;
+    this.openedNanos = runtime.nanoTime();
+    this.connectedNanos = openedNanos;
+    this.replicatedNanos = openedNanos;
     this.outdatedKeys = outdatedKeys;
     this.listener = listener;
     this.config = config;
     this.channel = channel;
-    sender = new ProposalSender(config.kind(), channel, listener::requestPoll);
+    sender = new ProposalSender(runtime, config.kind(), channel, listener::requestPoll);
     files = new StateFiles(config.directory(), config.kind());
     ledger = new OverrideLedger(config.kind(), channel.member(), outdatedKeys);
     state = newState(null, /* watchedSinceStart= */ false);
@@ -142,6 +149,7 @@ final class OverrideSynchronizer implements AutoCloseable {
     return config
         .descriptor()
         .newState(
+            runtime,
             config,
             new RuntimeState.Succession(
                 channel.member(), predecessor, readAtReload, watchedSinceStart));
@@ -167,7 +175,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       propose();
       applied = mayWrite ? apply(haproxy, process, startedMs) : writtenBeforeRestart;
       socketProblem = null;
-      connectedNanos = System.nanoTime();
+      connectedNanos = runtime.nanoTime();
       polledMs = config.clock().millis();
     } catch (IOException e) {
       onFailure(e.getMessage());
@@ -204,7 +212,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       }
       disconnect();
     }
-    AdminSocket opened = AdminSocket.open(config.adminSocket());
+    AdminSocket opened = AdminSocket.open(runtime, config.adminSocket());
     socket = opened;
     opened.expectLargeCommands(SOCKET_TIMEOUT);
     AdminSocket.ProcessInfo process = opened.process();
@@ -226,7 +234,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   }
 
   private boolean watchedSinceStart(AdminSocket.ProcessInfo process) {
-    return process.uptime().toNanos() < System.nanoTime() - openedNanos;
+    return process.uptime().toNanos() < runtime.nanoTime() - openedNanos;
   }
 
   private void read(AdminSocket haproxy, AdminSocket.ProcessInfo process, Predicate<Scope> force)
@@ -366,7 +374,7 @@ final class OverrideSynchronizer implements AutoCloseable {
   }
 
   private Status describe(boolean applied) {
-    long now = System.nanoTime();
+    long now = runtime.nanoTime();
     Findings found = new Findings();
     Set<Scope> failed = new TreeSet<>(state.failedScopes());
     boolean connected = socketProblem == null || now - connectedNanos < GRACE.toNanos();

@@ -1,7 +1,7 @@
 package io.ssyncd.haproxy.override;
 
-import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
@@ -17,8 +17,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -39,32 +37,34 @@ final class ProposalSender implements AutoCloseable {
 
   private static final Logger log = LoggerFactory.getLogger(ProposalSender.class);
 
+  private final MemberRuntime runtime;
   private final ProposalChannel channel;
   private final Runnable onSent;
   private final ExecutorService thread;
   private final Queue<Proposal> decided = new ConcurrentLinkedQueue<>();
   private volatile boolean sending;
-  private volatile long progressNanos = System.nanoTime();
+  private volatile long progressNanos;
   private volatile @Nullable Long failedNanos;
 
   /**
    * @param onSent called on the sender's thread when a list has been sent, or has failed
    */
-  ProposalSender(Kind kind, ProposalChannel channel, Runnable onSent) {
+  ProposalSender(MemberRuntime runtime, Kind kind, ProposalChannel channel, Runnable onSent) {
+    this.runtime = runtime;
+    this.progressNanos = runtime.nanoTime();
     this.channel = channel;
     this.onSent = onSent;
-    thread =
-        Executors.newSingleThreadExecutor(Threads.daemonFactory("ssyncd-" + kind.word() + "-send"));
+    thread = runtime.newPool("ssyncd-" + kind.word() + "-send", 1, /* maxQueued= */ 1);
   }
 
   boolean canSend() {
     Long failed = failedNanos;
     return !sending
         && decided.isEmpty()
-        && (failed == null || System.nanoTime() - failed >= RETRY_DELAY.toNanos());
+        && (failed == null || runtime.nanoTime() - failed >= RETRY_DELAY.toNanos());
   }
 
-  /** Starts sending. The first failure ends the attempt. */
+  /** Starts sending, which needs {@link #canSend}. The first failure ends the attempt. */
   void send(List<Proposal> proposals) {
     if (proposals.isEmpty()) {
       return;
@@ -78,7 +78,7 @@ final class ProposalSender implements AutoCloseable {
           } catch (ExecutionException | InterruptedException e) {
             log.debug("Run-time changes will be proposed again: {}", e.toString());
           } finally {
-            failedNanos = complete ? null : System.nanoTime();
+            failedNanos = complete ? null : runtime.nanoTime();
             sending = false;
             onSent.run();
           }
@@ -95,11 +95,11 @@ final class ProposalSender implements AutoCloseable {
         inFlight.add(
             new Request(
                 proposals.subList(start, start + records.size()),
-                channel.propose(records).orTimeout(TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)));
+                runtime.orTimeout(channel.propose(records), TIMEOUT)));
         start += records.size();
-      } else if (inFlight.element().outcome().get()) {
+      } else if (runtime.await(inFlight.element().outcome())) {
         decided.addAll(inFlight.remove().proposals());
-        progressNanos = System.nanoTime();
+        progressNanos = runtime.nanoTime();
       } else {
         return false;
       }
@@ -123,7 +123,9 @@ final class ProposalSender implements AutoCloseable {
     return records;
   }
 
-  /** Returns when the leader last decided a request, as a value of {@link System#nanoTime}. */
+  /**
+   * Returns when the leader last decided a request, as a value of {@link MemberRuntime#nanoTime}.
+   */
   long progressNanos() {
     return progressNanos;
   }

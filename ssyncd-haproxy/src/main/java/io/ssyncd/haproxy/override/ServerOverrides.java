@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.Figure;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import java.util.List;
 
@@ -27,7 +28,8 @@ final class ServerOverrides extends OverrideKind {
   }
 
   @Override
-  RuntimeState newState(OverrideConfig config, RuntimeState.Succession succession) {
+  RuntimeState newState(
+      MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession) {
     return new ServerStates(config, succession);
   }
 

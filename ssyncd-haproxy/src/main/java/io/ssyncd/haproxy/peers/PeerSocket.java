@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.peers;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
@@ -23,10 +24,12 @@ public final class PeerSocket implements Closeable {
   private static final Duration HANDSHAKE_TIMEOUT = Duration.ofSeconds(2);
   private static final int STATUS_LINE_BYTES = 4;
 
+  private final MemberRuntime runtime;
   private final Selector selector;
   private final SocketChannel channel;
 
-  public PeerSocket(SocketAddress peer) throws IOException {
+  public PeerSocket(MemberRuntime runtime, SocketAddress peer) throws IOException {
+    this.runtime = runtime;
     selector = Selector.open();
     try {
       channel =
@@ -42,7 +45,7 @@ public final class PeerSocket implements Closeable {
   /** Connects and completes the handshake. An exception's message names the setting to correct. */
   public void connect(SocketAddress peer, String localPeerName)
       throws IOException, InterruptedException {
-    long deadline = System.nanoTime() + HANDSHAKE_TIMEOUT.toNanos();
+    long deadline = runtime.nanoTime() + HANDSHAKE_TIMEOUT.toNanos();
     dial(peer, deadline);
     String identity = OWN_NAME + " " + ProcessHandle.current().pid() + " 1";
     ByteBuffer hello =
@@ -56,7 +59,7 @@ public final class PeerSocket implements Closeable {
     requireAccepted(new String(status.array(), StandardCharsets.US_ASCII), localPeerName);
   }
 
-  /** Connects without a handshake. Deadlines are values of {@link System#nanoTime}. */
+  /** Connects without a handshake. Deadlines are values of {@link MemberRuntime#nanoTime}. */
   public void dial(SocketAddress address, long deadline) throws IOException, InterruptedException {
     channel.configureBlocking(false);
     if (address instanceof InetSocketAddress) {
@@ -103,7 +106,7 @@ public final class PeerSocket implements Closeable {
   }
 
   public void awaitBefore(int operations, long deadline) throws IOException, InterruptedException {
-    long remainingNanos = deadline - System.nanoTime();
+    long remainingNanos = deadline - runtime.nanoTime();
     if (remainingNanos <= 0) {
       throw new IOException("HAProxy does not respond");
     }

@@ -5,6 +5,7 @@ import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.SessionKey;
@@ -26,6 +27,7 @@ public final class ChangePublisher {
   /** Beyond this many entries with deferred counters, further changes are offered at once. */
   static final int MAX_DEFERRED = 65_536;
 
+  private final MemberRuntime runtime;
   public final AtomicLong liveUpdates = new AtomicLong();
   public final AtomicLong fullReads = new AtomicLong();
 
@@ -47,7 +49,8 @@ public final class ChangePublisher {
    */
   private final Map<OpaqueKey, Long> pendingDeletions = new HashMap<>();
 
-  public ChangePublisher(HaproxyConfig config) {
+  public ChangePublisher(MemberRuntime runtime, HaproxyConfig config) {
+    this.runtime = runtime;
     this.config = config;
   }
 
@@ -230,7 +233,7 @@ public final class ChangePublisher {
 
   private void defer(StickEntry entry) {
     if (deferred.isEmpty()) {
-      deferredUntilNanos = System.nanoTime() + config.interval().toNanos();
+      deferredUntilNanos = runtime.nanoTime() + config.interval().toNanos();
     }
     if (deferred.size() < MAX_DEFERRED || deferred.containsKey(entry.key())) {
       deferred.put(entry.key(), entry);

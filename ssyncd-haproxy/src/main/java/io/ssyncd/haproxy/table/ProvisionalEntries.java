@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.table;
 
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
@@ -29,10 +30,10 @@ public final class ProvisionalEntries {
   private final ProxyStart.Factory starts;
   private volatile ProxyStart start;
 
-  public ProvisionalEntries(HaproxyConfig config) {
+  public ProvisionalEntries(MemberRuntime runtime, HaproxyConfig config) {
     this.config = config;
     this.starts = new ProxyStart.Factory(config.clock(), config::nowMs);
-    this.start = starts.atBoot();
+    this.start = starts.atBoot(runtime);
   }
 
   public ProxyStart start() {

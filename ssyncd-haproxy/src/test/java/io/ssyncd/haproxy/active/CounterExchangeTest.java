@@ -15,6 +15,8 @@ import io.ssyncd.haproxy.peers.TestEntries;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.source.nft.MapGlobs;
@@ -29,8 +31,6 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -45,7 +45,7 @@ class CounterExchangeTest {
   private static final TableLayout LAYOUT =
       TestEntries.layout(DataType.GPT0, DataType.HTTP_REQ_CNT, DataType.HTTP_REQ_RATE);
 
-  private final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
+  private final NodeLoop thread = MemberRuntime.system().newLoop("ssyncd-test");
   private final Map<String, Member> members = new ConcurrentHashMap<>();
   private final long seed = Long.getLong("ssyncd.seed", 54);
   private final Random random = new Random(seed);
@@ -79,7 +79,7 @@ class CounterExchangeTest {
               maxEntries,
               clock);
       store = new CounterStore(config);
-      exchange = new CounterExchange(config, store, thread, () -> {});
+      exchange = new CounterExchange(MemberRuntime.system(), config, store, thread, () -> {});
       members.put(name, this);
       exchange.setPeers(this);
     }
@@ -131,7 +131,7 @@ class CounterExchangeTest {
 
   @AfterEach
   void stopThread() {
-    thread.shutdownNow();
+    thread.close();
     System.out.println("CounterExchangeTest seed " + seed);
   }
 

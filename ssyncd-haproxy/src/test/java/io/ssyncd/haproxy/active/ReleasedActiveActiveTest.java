@@ -13,6 +13,8 @@ import io.ssyncd.haproxy.peers.TestEntries;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueRecord;
@@ -31,9 +33,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executors;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -115,7 +115,7 @@ class ReleasedActiveActiveTest {
   private static final class Balancer implements PeerEndpoints, AutoCloseable {
     private static final MapGlobs ALL = new MapGlobs(List.of("*"));
 
-    final ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
+    final NodeLoop thread = MemberRuntime.system().newLoop("ssyncd-test");
     final BlockingQueue<byte[]> requests = new LinkedBlockingQueue<>();
     final HaproxyConfig config =
         new HaproxyConfig(
@@ -132,7 +132,8 @@ class ReleasedActiveActiveTest {
             100,
             new HostClock(() -> NOW_MS, () -> 0));
     final CounterStore store = new CounterStore(config);
-    final CounterExchange exchange = new CounterExchange(config, store, thread, () -> {});
+    final CounterExchange exchange =
+        new CounterExchange(MemberRuntime.system(), config, store, thread, () -> {});
 
     /** Returns the next request, with 1 in place of the sender's random incarnation. */
     Bytes nextRequest() throws InterruptedException {
@@ -164,7 +165,7 @@ class ReleasedActiveActiveTest {
 
     @Override
     public void close() {
-      thread.shutdownNow();
+      thread.close();
     }
   }
 }

@@ -19,6 +19,7 @@ import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -60,6 +61,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
     MapGlobs none = new MapGlobs(List.of());
     link =
         new HaproxyLink(
+            MemberRuntime.system(),
             new HaproxyConfig(
                 UnixDomainSocketAddress.of("/nonexistent"),
                 "haproxy",
@@ -75,7 +77,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
                 new HostClock(() -> startMs + elapsedMs.get(), () -> elapsedMs.get() * 1_000_000)));
     link.open(this);
     link.proposer().setChannel(this);
-    tables = new LocalTables(link, null);
+    tables = new LocalTables(MemberRuntime.system(), link, null);
     tables.define(new TableDefinition(1, SCOPE, LAYOUT));
     tables.onFullWriteCompleted();
     tables.onTick();
@@ -132,7 +134,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
     write(entry(server, oldTag, 7).withServerId(id));
     StickEntry transferred = entry(transferredServer, oldTag, 7).withServerId(id);
     tables.onClosed();
-    tables = new LocalTables(link, tables);
+    tables = new LocalTables(MemberRuntime.system(), link, tables);
     tables.define(new TableDefinition(1, SCOPE, LAYOUT));
     tables.onTransferStalled();
     tables.onFullWriteCompleted();

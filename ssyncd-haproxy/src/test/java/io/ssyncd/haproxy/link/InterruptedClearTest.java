@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.KeyType;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.testkit.HaproxyProcess;
 import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
@@ -36,7 +37,8 @@ class InterruptedClearTest {
                   + "\n")
           .start();
       try (AdminSocket admin =
-          AdminSocket.open(UnixDomainSocketAddress.of(haproxy.adminSocket()))) {
+          AdminSocket.open(
+              MemberRuntime.system(), UnixDomainSocketAddress.of(haproxy.adminSocket()))) {
         assertThat(
                 admin.runAll(
                     IntStream.range(0, 50_000)
@@ -54,7 +56,8 @@ class InterruptedClearTest {
                     !haproxy
                         .command("show table shop key a\\ b\\;49999")
                         .matches("(?s).* exp=3(600|599)\\d{3} .*"));
-        InterruptedClear clear = new InterruptedClear("shop", KeyType.STRING, expireMs);
+        InterruptedClear clear =
+            new InterruptedClear(MemberRuntime.system(), "shop", KeyType.STRING, expireMs);
         AtomicBoolean cleared = new AtomicBoolean();
         admin.stream(
             "show table shop",

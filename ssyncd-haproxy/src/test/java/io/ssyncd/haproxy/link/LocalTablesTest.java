@@ -13,6 +13,7 @@ import io.ssyncd.haproxy.peers.TestEntries;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.net.UnixDomainSocketAddress;
@@ -29,7 +30,7 @@ class LocalTablesTest {
   @Test
   void entryThatAReloadTransfersLateDoesNotCountAsUsedInTheNewProcess() {
     StickEntry entry = TestEntries.entry(LAYOUT, NOW_MS, "a", 0).withServerId(1);
-    try (HaproxyLink link = new HaproxyLink(config())) {
+    try (HaproxyLink link = new HaproxyLink(MemberRuntime.system(), config())) {
       link.start(new InMemoryReplicatedState());
       LocalTables old = connectToEmptyProcess(link, null);
       old.onFullWriteCompleted();
@@ -47,7 +48,7 @@ class LocalTablesTest {
   }
 
   private static LocalTables connectToEmptyProcess(HaproxyLink link, LocalTables predecessor) {
-    LocalTables tables = new LocalTables(link, predecessor);
+    LocalTables tables = new LocalTables(MemberRuntime.system(), link, predecessor);
     tables.onReadStarted();
     tables.define(new TableDefinition(1, SCOPE, LAYOUT));
     tables.onReadCompleted();

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.admin.Server;
 import io.ssyncd.haproxy.admin.StickRules;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.RecordedBytes;
@@ -72,7 +73,7 @@ class ReleasedInventoryTest {
   }
 
   private static byte[] respond(long knownChecksum) {
-    InventoryExchange exchange = new InventoryExchange();
+    InventoryExchange exchange = new InventoryExchange(MemberRuntime.system());
     exchange.publish(sample());
     return exchange.respond(ByteBuffer.allocate(1 + Long.BYTES).putLong(1, knownChecksum).array());
   }

@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.override;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
@@ -84,7 +85,8 @@ class MapOverridesTest extends OverrideFixture {
 
   private void commit(Balancer on, Path file, List<String> lines) throws Exception {
     try (AdminSocket socket =
-        AdminSocket.open(UnixDomainSocketAddress.of(on.haproxy.adminSocket()))) {
+        AdminSocket.open(
+            MemberRuntime.system(), UnixDomainSocketAddress.of(on.haproxy.adminSocket()))) {
       MapCommands commands = new MapCommands(file.toString(), false);
       String version = "@" + socket.run(commands.plain("prepare")).replaceAll("\\D", "");
       assertThat(
@@ -409,7 +411,9 @@ class MapOverridesTest extends OverrideFixture {
     Encoder rest = new Encoder().putInt(1).putName("/a.acl").putInt(0).putInt(0).putInt(0);
     MapStates state =
         new MapStates(
-            new MapGlobs(List.of("*")), new RuntimeState.Succession("one", null, false, false));
+            MemberRuntime.system(),
+            new MapGlobs(List.of("*")),
+            new RuntimeState.Succession("one", null, false, false));
 
     state.decode(new Decoder(checkpoint.toArray()), new Decoder(rest.toArray()));
 

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -90,7 +91,7 @@ abstract class OverrideFixture {
     }
 
     void startDaemon() {
-      daemon = new OverrideSynchronizer(config(), this, outdatedKeys, this);
+      daemon = new OverrideSynchronizer(MemberRuntime.system(), config(), this, outdatedKeys, this);
     }
 
     void stopDaemon() {
@@ -242,11 +243,15 @@ abstract class OverrideFixture {
       throws Exception {
     OverrideConfig config = one.config();
     RuntimeState state =
-        descriptor().newState(config, new RuntimeState.Succession("one", null, false, true));
+        descriptor()
+            .newState(
+                MemberRuntime.system(),
+                config,
+                new RuntimeState.Succession("one", null, false, true));
     List<String> found = new ArrayList<>();
     Consumer<RuntimeState.Change> onChange =
         change -> found.addAll(Occurrence.valuesOf(change.after()));
-    try (AdminSocket socket = AdminSocket.open(config.adminSocket())) {
+    try (AdminSocket socket = AdminSocket.open(MemberRuntime.system(), config.adminSocket())) {
       state.read(socket, socket.process(), any -> true, onChange);
       state.setWanted(scope, key, List.of(Occurrence.ofSetting(value, "")));
       assertThat(state.findOutdatedScopes()).contains(scope);

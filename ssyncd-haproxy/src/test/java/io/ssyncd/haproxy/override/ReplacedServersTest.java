@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.override;
 import static io.ssyncd.haproxy.override.ServerOverridesTest.show;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import java.io.IOException;
@@ -382,7 +383,9 @@ class ReplacedServersTest extends OverrideFixture {
   @Test
   void aDeploymentDoesNotTrustAProcessThatLacksItsOverrides() {
     AtomicBoolean written = new AtomicBoolean();
-    BalancerSurvey survey = new BalancerSurvey(one.config(), started -> written.getAndSet(true));
+    BalancerSurvey survey =
+        new BalancerSurvey(
+            MemberRuntime.system(), one.config(), started -> written.getAndSet(true));
     byte[] request =
         new DeploymentGoal("shop", "a", OLD, "ready", false)
             .encode(new Encoder().putByte(1))
