@@ -2,6 +2,7 @@ package io.ssyncd.demo;
 
 import io.ssyncd.haproxy.HaproxyEndpoints;
 import io.ssyncd.haproxy.link.HaproxyLink;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
@@ -70,7 +71,8 @@ final class HaproxyDemoBalancer {
             Duration.ofSeconds(1),
             /* refreshPercent= */ 10,
             MAX_ENTRIES,
-            HostClock.system());
+            HostClock.system(),
+            Connector.system());
     log = new AtomixLog(config.log());
     node =
         new SyncNode(config, log, List.of(new HaproxyEndpoints(MemberRuntime.system(), section)));

@@ -20,14 +20,10 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.source.socket.UnixSockets;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
-import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
-import java.net.Proxy;
-import java.net.Socket;
 import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.net.UnknownHostException;
@@ -42,7 +38,6 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for the local HAProxy, and defines how stick-table entries are displayed. */
 public final class HaproxyEndpoints implements EndpointFactory {
-  private static final int CONNECT_TIMEOUT_MS = 500;
 
   private final MemberRuntime runtime;
   private final HaproxyConfig config;
@@ -132,15 +127,7 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   @Override
   public boolean takesNewClients(Feed feed, TableView table) throws IOException {
-    if (config.peer() instanceof UnixDomainSocketAddress socket) {
-      return UnixSockets.isOpen(socket.getPath());
-    }
-    try (Socket socket = new Socket(Proxy.NO_PROXY)) {
-      socket.connect(config.peer(), CONNECT_TIMEOUT_MS);
-      return true;
-    } catch (ConnectException refused) {
-      return false;
-    }
+    return config.connector().isListening(config.peer());
   }
 
   @Override

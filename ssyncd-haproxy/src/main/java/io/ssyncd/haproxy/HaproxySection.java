@@ -5,6 +5,7 @@ import static io.ssyncd.haproxy.table.HaproxyConfig.ACTIVE_STANDBY;
 
 import io.ssyncd.haproxy.override.OverrideConfig;
 import io.ssyncd.haproxy.override.OverrideKind;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
@@ -158,7 +159,8 @@ public final class HaproxySection {
                 new MapGlobs(patterns),
                 perHostAddresses,
                 dataDirectory.resolve("haproxy"),
-                runtime::now));
+                runtime::now,
+                Connector.system()));
       }
     }
     return new HaproxyEndpoints(
@@ -175,7 +177,8 @@ public final class HaproxySection {
             INTERVAL.read(section),
             REFRESH_PERCENT.read(section),
             maxEntries,
-            runtime.hostClock()),
+            runtime.hostClock(),
+            Connector.system()),
         overrides,
         dataDirectory);
   }

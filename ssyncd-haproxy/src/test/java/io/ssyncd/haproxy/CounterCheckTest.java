@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.admin.HaproxyRelease;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
@@ -134,7 +135,9 @@ class CounterCheckTest extends HaproxyFixture {
     HaproxyRelease release;
     try (AdminSocket socket =
         AdminSocket.open(
-            MemberRuntime.system(), UnixDomainSocketAddress.of(balancer.haproxy.adminSocket()))) {
+            MemberRuntime.system(),
+            Connector.system(),
+            UnixDomainSocketAddress.of(balancer.haproxy.adminSocket()))) {
       release = socket.release();
     }
     assertThat(release).isNotNull();

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.haproxy.link.HaproxyLink;
 import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.link.PeerWriter;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.table.HaproxyConfig;
@@ -195,7 +196,8 @@ abstract class HaproxyFixture {
             counterInterval,
             10,
             maxEntries,
-            clock));
+            clock,
+            Connector.system()));
   }
 
   Endpoint open(SocketAddress peer, String name) {

@@ -3,6 +3,7 @@ package io.ssyncd.sink;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.HaproxyEndpoints;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.HostClock;
@@ -63,7 +64,8 @@ class StoppedProxyDetectionTest {
             Duration.ofSeconds(1),
             10,
             100,
-            HostClock.system()));
+            HostClock.system(),
+            Connector.system()));
   }
 
   private void assertDetectsProcessWithoutConnecting(EndpointFactory factory, Path socket)

@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.admin;
 
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.PeerProtocol;
 import io.ssyncd.haproxy.peers.PeerSocket;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -73,11 +74,11 @@ public final class AdminSocket implements Closeable {
   }
 
   /** Connects, and checks that the socket has the level {@code admin}. */
-  public static AdminSocket open(MemberRuntime runtime, SocketAddress address)
+  public static AdminSocket open(MemberRuntime runtime, Connector connector, SocketAddress address)
       throws IOException, InterruptedException {
-    AdminSocket admin = new AdminSocket(runtime, new PeerSocket(runtime, address));
+    AdminSocket admin = new AdminSocket(runtime, new PeerSocket(runtime, connector, address));
     try {
-      admin.socket.dial(address, admin.deadline());
+      admin.socket.finishConnect(admin.deadline());
       admin.run("prompt");
       // The option severity-output of "stats socket" would put a prefix before each message.
       admin.run("set severity-output none");

@@ -132,8 +132,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   /** Serves one connection until it ends, and returns the delay before the next attempt. */
   private Duration connectAndServe() throws InterruptedException {
-    try (PeerSocket socket = new PeerSocket(runtime, config.peer())) {
-      socket.connect(config.peer(), config.name());
+    try (PeerSocket socket = new PeerSocket(runtime, config.connector(), config.peer())) {
+      socket.connect(config.name());
       LocalTables tables = new LocalTables(runtime, this, previousTables);
       boolean onlyPeer = inspectProcess(/* firstConnection= */ previousTables == null);
       previousTables = tables;
@@ -179,7 +179,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     if (address == null) {
       return false;
     }
-    try (AdminSocket admin = AdminSocket.open(runtime, address)) {
+    try (AdminSocket admin = AdminSocket.open(runtime, config.connector(), address)) {
       AdminSocket.PeersSection section = admin.findConnectedSection();
       if (firstConnection) {
         provisional.onFirstConnection(

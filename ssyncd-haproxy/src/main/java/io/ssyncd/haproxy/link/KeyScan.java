@@ -1,6 +1,7 @@
 package io.ssyncd.haproxy.link;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.KeyType;
 import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.log.concurrent.Pacer;
@@ -58,6 +59,7 @@ final class KeyScan implements Runnable {
   private final MemberRuntime runtime;
   private final PeerConnection connection;
   private final LocalTables tables;
+  private final Connector connector;
   private final SocketAddress adminSocket;
   private final long readNumber;
   private final boolean transferOutstanding;
@@ -66,10 +68,15 @@ final class KeyScan implements Runnable {
   private final List<OpaqueKey> unknown = new ArrayList<>();
 
   /** Needs the connection's lock. */
-  KeyScan(MemberRuntime runtime, PeerConnection connection, SocketAddress adminSocket) {
+  KeyScan(
+      MemberRuntime runtime,
+      PeerConnection connection,
+      Connector connector,
+      SocketAddress adminSocket) {
     this.runtime = runtime;
     this.connection = connection;
     this.tables = connection.session.tables;
+    this.connector = connector;
     this.adminSocket = adminSocket;
     this.readNumber = tables.onScanStarted();
     this.transferOutstanding = tables.replaced.mayStillSend();
@@ -78,7 +85,7 @@ final class KeyScan implements Runnable {
   @Override
   public void run() {
     boolean listed = false;
-    try (AdminSocket admin = AdminSocket.open(runtime, adminSocket)) {
+    try (AdminSocket admin = AdminSocket.open(runtime, connector, adminSocket)) {
       AdminSocket.PeersSection peers = admin.findConnectedSection();
       if (transferOutstanding && peers.transferStarted()) {
         // Only a full read shows the data that a late transfer has overwritten.

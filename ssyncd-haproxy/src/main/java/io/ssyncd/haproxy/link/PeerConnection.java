@@ -165,7 +165,8 @@ final class PeerConnection {
     SocketAddress adminSocket = config.adminSocket();
     if (!requested && adminSocket != null && session.shouldScan()) {
       scanning = true;
-      runtime.start("ssyncd-haproxy-scan", new KeyScan(runtime, this, adminSocket));
+      runtime.start(
+          "ssyncd-haproxy-scan", new KeyScan(runtime, this, config.connector(), adminSocket));
     } else {
       session.startRead(/* mayDelete= */ session.isAbsenceDeletion());
     }

@@ -8,6 +8,7 @@ import io.ssyncd.haproxy.admin.StickRuleReader;
 import io.ssyncd.haproxy.admin.StickRules;
 import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.override.OverrideEndpoint;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.peer.ClientPorts;
@@ -58,6 +59,7 @@ public final class AdminClient {
   }
 
   private final MemberRuntime runtime;
+  private final Connector connector;
   private final @Nullable SocketAddress address;
   private volatile @Nullable List<Server> servers;
   private volatile @Nullable PeerEndpoints peers;
@@ -86,6 +88,7 @@ public final class AdminClient {
   AdminClient(MemberRuntime runtime, HaproxyConfig config) {
     this.runtime = runtime;
     this.lock = runtime.newLock();
+    this.connector = config.connector();
     this.address = config.adminSocket();
   }
 
@@ -299,7 +302,7 @@ public final class AdminClient {
       return false;
     }
     lock.lock();
-    try (AdminSocket socket = AdminSocket.open(runtime, address)) {
+    try (AdminSocket socket = AdminSocket.open(runtime, connector, address)) {
       commands.run(socket);
       failing.reset();
       problem = null;

@@ -167,7 +167,8 @@ public final class BalancerSurvey {
       reader.execute(
           () -> {
             queued.decrementAndGet();
-            try (AdminSocket socket = AdminSocket.open(runtime, config.adminSocket())) {
+            try (AdminSocket socket =
+                AdminSocket.open(runtime, config.connector(), config.adminSocket())) {
               result.complete(query.run(socket));
             } catch (IOException | RuntimeException e) {
               result.completeExceptionally(

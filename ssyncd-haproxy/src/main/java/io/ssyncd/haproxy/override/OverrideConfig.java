@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.nft.MapGlobs;
 import java.net.SocketAddress;
@@ -18,7 +19,8 @@ public record OverrideConfig(
     MapGlobs selection,
     MapGlobs perHostAddresses,
     Path directory,
-    InstantSource clock) {
+    InstantSource clock,
+    Connector connector) {
   Kind kind() {
     return descriptor.recordKind();
   }

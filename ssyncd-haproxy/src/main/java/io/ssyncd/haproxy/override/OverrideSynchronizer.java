@@ -212,7 +212,7 @@ final class OverrideSynchronizer implements AutoCloseable {
       }
       disconnect();
     }
-    AdminSocket opened = AdminSocket.open(runtime, config.adminSocket());
+    AdminSocket opened = AdminSocket.open(runtime, config.connector(), config.adminSocket());
     socket = opened;
     opened.expectLargeCommands(SOCKET_TIMEOUT);
     AdminSocket.ProcessInfo process = opened.process();

@@ -7,7 +7,7 @@ import io.ssyncd.session.Scope;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
@@ -74,7 +74,7 @@ public final class PeerDecoder {
 
   private final Listener listener;
   private final Map<Integer, TableState> tables = new HashMap<>();
-  private final Set<TableState> unacknowledged = new HashSet<>();
+  private final Set<TableState> unacknowledged = new LinkedHashSet<>();
   private final ServerDictionary dictionary;
   private @Nullable TableState current;
 

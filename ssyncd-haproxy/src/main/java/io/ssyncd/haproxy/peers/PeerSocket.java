@@ -4,14 +4,9 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.Closeable;
 import java.io.EOFException;
 import java.io.IOException;
-import java.net.InetSocketAddress;
 import java.net.SocketAddress;
-import java.net.StandardProtocolFamily;
-import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
-import java.nio.channels.Selector;
-import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -25,28 +20,19 @@ public final class PeerSocket implements Closeable {
   private static final int STATUS_LINE_BYTES = 4;
 
   private final MemberRuntime runtime;
-  private final Selector selector;
-  private final SocketChannel channel;
+  private final Connector.ByteStream stream;
 
-  public PeerSocket(MemberRuntime runtime, SocketAddress peer) throws IOException {
+  /** Starts to connect. */
+  public PeerSocket(MemberRuntime runtime, Connector connector, SocketAddress address)
+      throws IOException {
     this.runtime = runtime;
-    selector = Selector.open();
-    try {
-      channel =
-          peer instanceof InetSocketAddress
-              ? SocketChannel.open()
-              : SocketChannel.open(StandardProtocolFamily.UNIX);
-    } catch (IOException e) {
-      selector.close();
-      throw e;
-    }
+    this.stream = connector.connect(address);
   }
 
   /** Connects and completes the handshake. An exception's message names the setting to correct. */
-  public void connect(SocketAddress peer, String localPeerName)
-      throws IOException, InterruptedException {
+  public void connect(String localPeerName) throws IOException, InterruptedException {
     long deadline = runtime.nanoTime() + HANDSHAKE_TIMEOUT.toNanos();
-    dial(peer, deadline);
+    finishConnect(deadline);
     String identity = OWN_NAME + " " + ProcessHandle.current().pid() + " 1";
     ByteBuffer hello =
         StandardCharsets.UTF_8.encode("HAProxyS 2.1\n" + localPeerName + "\n" + identity + "\n");
@@ -60,13 +46,8 @@ public final class PeerSocket implements Closeable {
   }
 
   /** Connects without a handshake. Deadlines are values of {@link MemberRuntime#nanoTime}. */
-  public void dial(SocketAddress address, long deadline) throws IOException, InterruptedException {
-    channel.configureBlocking(false);
-    if (address instanceof InetSocketAddress) {
-      channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
-    }
-    channel.connect(address);
-    while (!channel.finishConnect()) {
+  public void finishConnect(long deadline) throws IOException, InterruptedException {
+    while (!stream.finishConnect()) {
       awaitBefore(SelectionKey.OP_CONNECT, deadline);
     }
   }
@@ -74,7 +55,7 @@ public final class PeerSocket implements Closeable {
   public void sendAll(ByteBuffer bytes, long deadline) throws IOException, InterruptedException {
     while (bytes.hasRemaining()) {
       awaitBefore(SelectionKey.OP_WRITE, deadline);
-      channel.write(bytes);
+      stream.write(bytes);
     }
   }
 
@@ -115,19 +96,15 @@ public final class PeerSocket implements Closeable {
 
   /** Waits for one of the {@link SelectionKey} operations, a {@link #wakeUp}, or the timeout. */
   public void await(int operations, long timeoutNanos) throws IOException, InterruptedException {
-    channel.register(selector, operations);
-    selector.select(ready -> {}, TimeUnit.NANOSECONDS.toMillis(Math.max(0, timeoutNanos)) + 1);
-    if (Thread.interrupted()) {
-      throw new InterruptedException();
-    }
+    stream.await(operations, TimeUnit.NANOSECONDS.toMillis(Math.max(0, timeoutNanos)) + 1);
   }
 
   public void wakeUp() {
-    selector.wakeup();
+    stream.wakeUp();
   }
 
   public int read(ByteBuffer to) throws IOException {
-    int bytes = channel.read(to);
+    int bytes = stream.read(to);
     if (bytes < 0) {
       throw new EOFException("HAProxy closed the connection");
     }
@@ -137,17 +114,13 @@ public final class PeerSocket implements Closeable {
   /** Sends as many of the bytes before the buffer's position as fit, and keeps the others. */
   public void send(ByteBuffer pending) throws IOException {
     if (pending.position() > 0) {
-      channel.write(pending.flip());
+      stream.write(pending.flip());
       pending.compact();
     }
   }
 
   @Override
   public void close() throws IOException {
-    try {
-      selector.close();
-    } finally {
-      channel.close();
-    }
+    stream.close();
   }
 }

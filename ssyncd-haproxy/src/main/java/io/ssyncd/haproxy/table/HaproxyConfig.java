@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.table;
 
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.source.nft.MapGlobs;
@@ -36,7 +37,8 @@ public record HaproxyConfig(
     Duration interval,
     int refreshPercent,
     int maxEntries,
-    HostClock clock) {
+    HostClock clock,
+    Connector connector) {
   /** Is appended to a summed table's name to name the table for the other balancers' sums. */
   public static final String OTHERS_SUFFIX = ".others";
 

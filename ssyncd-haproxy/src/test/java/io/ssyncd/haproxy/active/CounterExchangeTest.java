@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.DataType;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.TableLayout;
@@ -77,7 +78,8 @@ class CounterExchangeTest {
               Duration.ZERO,
               10,
               maxEntries,
-              clock);
+              clock,
+              Connector.system());
       store = new CounterStore(config);
       exchange = new CounterExchange(MemberRuntime.system(), config, store, thread, () -> {});
       members.put(name, this);

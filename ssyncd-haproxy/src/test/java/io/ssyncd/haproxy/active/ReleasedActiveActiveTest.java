@@ -5,6 +5,7 @@ import static io.ssyncd.haproxy.peers.TestEntries.NOW_MS;
 import static io.ssyncd.haproxy.peers.TestEntries.SCOPE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.DataType;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
@@ -130,7 +131,8 @@ class ReleasedActiveActiveTest {
             Duration.ZERO,
             10,
             100,
-            new HostClock(() -> NOW_MS, () -> 0));
+            new HostClock(() -> NOW_MS, () -> 0),
+            Connector.system());
     final CounterStore store = new CounterStore(config);
     final CounterExchange exchange =
         new CounterExchange(MemberRuntime.system(), config, store, thread, () -> {});

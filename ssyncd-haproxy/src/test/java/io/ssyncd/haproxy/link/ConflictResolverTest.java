@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.haproxy.active.ConflictResolver;
 import io.ssyncd.haproxy.active.StickChange;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.DataType;
 import io.ssyncd.haproxy.peers.PeerEncoder;
 import io.ssyncd.haproxy.peers.PeerProtocol;
@@ -74,7 +75,8 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
                 Duration.ofMillis(10),
                 10,
                 1_000_000,
-                new HostClock(() -> startMs + elapsedMs.get(), () -> elapsedMs.get() * 1_000_000)));
+                new HostClock(() -> startMs + elapsedMs.get(), () -> elapsedMs.get() * 1_000_000),
+                Connector.system()));
     link.open(this);
     link.proposer().setChannel(this);
     tables = new LocalTables(MemberRuntime.system(), link, null);

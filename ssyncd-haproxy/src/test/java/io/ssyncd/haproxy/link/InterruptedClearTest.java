@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.KeyType;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.testkit.HaproxyProcess;
@@ -38,7 +39,9 @@ class InterruptedClearTest {
           .start();
       try (AdminSocket admin =
           AdminSocket.open(
-              MemberRuntime.system(), UnixDomainSocketAddress.of(haproxy.adminSocket()))) {
+              MemberRuntime.system(),
+              Connector.system(),
+              UnixDomainSocketAddress.of(haproxy.adminSocket()))) {
         assertThat(
                 admin.runAll(
                     IntStream.range(0, 50_000)

@@ -5,6 +5,7 @@ import static io.ssyncd.haproxy.peers.TestEntries.NOW_MS;
 import static io.ssyncd.haproxy.peers.TestEntries.SCOPE;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.DataType;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.TableDefinition;
@@ -69,6 +70,7 @@ class LocalTablesTest {
         Duration.ofSeconds(1),
         10,
         1_000_000,
-        HostClock.steady(() -> NOW_MS));
+        HostClock.steady(() -> NOW_MS),
+        Connector.system());
   }
 }

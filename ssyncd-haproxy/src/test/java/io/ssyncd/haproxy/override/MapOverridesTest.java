@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.override;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -86,7 +87,9 @@ class MapOverridesTest extends OverrideFixture {
   private void commit(Balancer on, Path file, List<String> lines) throws Exception {
     try (AdminSocket socket =
         AdminSocket.open(
-            MemberRuntime.system(), UnixDomainSocketAddress.of(on.haproxy.adminSocket()))) {
+            MemberRuntime.system(),
+            Connector.system(),
+            UnixDomainSocketAddress.of(on.haproxy.adminSocket()))) {
       MapCommands commands = new MapCommands(file.toString(), false);
       String version = "@" + socket.run(commands.plain("prepare")).replaceAll("\\D", "");
       assertThat(

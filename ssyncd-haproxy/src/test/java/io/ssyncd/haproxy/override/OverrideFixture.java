@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
@@ -87,7 +88,8 @@ abstract class OverrideFixture {
           new MapGlobs(selection),
           new MapGlobs(perHostAddresses),
           directory.resolve(name + "-data"),
-          () -> Instant.now().plus(clockStep));
+          () -> Instant.now().plus(clockStep),
+          Connector.system());
     }
 
     void startDaemon() {
@@ -251,7 +253,8 @@ abstract class OverrideFixture {
     List<String> found = new ArrayList<>();
     Consumer<RuntimeState.Change> onChange =
         change -> found.addAll(Occurrence.valuesOf(change.after()));
-    try (AdminSocket socket = AdminSocket.open(MemberRuntime.system(), config.adminSocket())) {
+    try (AdminSocket socket =
+        AdminSocket.open(MemberRuntime.system(), Connector.system(), config.adminSocket())) {
       state.read(socket, socket.process(), any -> true, onChange);
       state.setWanted(scope, key, List.of(Occurrence.ofSetting(value, "")));
       assertThat(state.findOutdatedScopes()).contains(scope);
