@@ -136,7 +136,7 @@ final class HeldLease implements Lease {
     CompletableFuture<Void> released = client.release(this);
     if (wasValid) {
       try {
-        released.get();
+        client.runtime.await(released);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();
       } catch (ExecutionException e) {

@@ -51,7 +51,7 @@ final class LeaseClient {
 
   private record Surrender(HeldLease lease, long deadlineNanos) {}
 
-  private final MemberRuntime runtime;
+  final MemberRuntime runtime;
   private final MapClient client;
   private final Duration surrenderTimeout;
   private final RequestPipeline pipeline;

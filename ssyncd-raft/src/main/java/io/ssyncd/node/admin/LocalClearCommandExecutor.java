@@ -21,6 +21,7 @@ import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -175,7 +176,7 @@ public final class LocalClearCommandExecutor implements TableListener {
         .thenApply(
             all -> {
               SortedMap<Scope, Integer> lost = new TreeMap<>();
-              parts.forEach(part -> lost.putAll(part.join()));
+              parts.forEach(part -> lost.putAll(part.getNow(Collections.emptySortedMap())));
               return lost;
             });
   }

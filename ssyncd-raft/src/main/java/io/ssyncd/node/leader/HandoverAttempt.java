@@ -409,7 +409,7 @@ final class HandoverAttempt {
   private void evaluateEndedRounds(String predecessor) {
     for (Round round : pending.stream().filter(each -> each.results().isDone()).toList()) {
       pending.remove(round);
-      List<ProbeResult> its = round.results().join();
+      List<ProbeResult> its = round.results().getNow(List.of());
       if (its.stream().anyMatch(result -> result.outcome() == ProbeResult.Outcome.NOT_RUN)) {
         meter.onNotRun(round.sentAt());
         round.verification().onProbesNotRun();

@@ -103,9 +103,9 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
             .map(member -> send(member.name(), request, "", null, Duration.ZERO))
             .toList();
     // A member that does not respond must not block the handover away from it.
-    reports.forEach(CompletableFuture::join);
+    reports.forEach(runtime::join);
     return reports.stream()
-        .map(CompletableFuture::join)
+        .map(runtime::join)
         .filter(report -> report.outcome() == Outcome.REFUSED)
         .map(HandoverReport::text)
         .findFirst()

@@ -351,7 +351,7 @@ final class HandoverRun {
 
     void refresh() {
       if (request.isDone()) {
-        latest = request.isCompletedExceptionally() ? latest : request.join();
+        latest = request.isCompletedExceptionally() ? latest : runtime.join(request);
         request = trials.send(member, Step.OBSERVE, "");
       }
     }

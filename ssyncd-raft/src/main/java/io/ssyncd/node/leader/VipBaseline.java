@@ -75,7 +75,7 @@ final class VipBaseline {
       run.pause();
       for (var ended : pending.stream().filter(each -> each.getValue().isDone()).toList()) {
         pending.remove(ended);
-        ended.getValue().join().forEach(result -> add(ended.getKey(), result));
+        ended.getValue().getNow(List.of()).forEach(result -> add(ended.getKey(), result));
       }
       if (describeMissing(select(successor)) == null) {
         attemptsLeft = 0;
