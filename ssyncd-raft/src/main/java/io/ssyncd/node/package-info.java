@@ -18,8 +18,8 @@
  *       ingest}), forwarding ({@code merge}) and clock offsets ({@code clock})
  *   <li>{@code health}: readiness, probes ({@code probe}) and keepalived's track file
  *   <li>{@code admin}: operators' commands
- *   <li>{@code leadership}: the rules ({@code policy}), the lease and handovers ({@code leader})
- *   <li>{@code reporting}: status, warnings and the member status message ({@code status})
+ *   <li>{@code leader}: the rules ({@code policy}), the lease and handovers
+ *   <li>{@code status}: status, warnings and the member status message
  * </ul>
  *
  * <p>{@code lifecycle} orders their start-up, events and shutdown. All parts share {@code runtime},

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
-import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.lifecycle.NodeEventDispatcher;
+import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import java.time.Duration;

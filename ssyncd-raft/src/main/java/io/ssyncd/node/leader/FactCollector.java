@@ -17,6 +17,7 @@ import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFileUpdater;

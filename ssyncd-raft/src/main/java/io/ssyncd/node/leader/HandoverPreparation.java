@@ -6,6 +6,7 @@ import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import java.io.IOException;

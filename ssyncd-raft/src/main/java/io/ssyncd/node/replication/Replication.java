@@ -16,8 +16,6 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.ingest.RecordLimiter;
-import io.ssyncd.node.leader.LeaderPromotion;
-import io.ssyncd.node.leader.LeaderTermComponentFactory;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.merge.ProposalRouter;

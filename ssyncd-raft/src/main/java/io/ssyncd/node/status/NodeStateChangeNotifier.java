@@ -5,7 +5,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.leader.LeaderPromotion;
+import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.List;

@@ -91,13 +91,11 @@ final class DependencyRules {
           "io.ssyncd.node.clock",
           "io.ssyncd.node.feed",
           "io.ssyncd.node.merge",
-          "io.ssyncd.node.leader",
           "io.ssyncd.node.replication",
+          "io.ssyncd.node.health",
+          "io.ssyncd.node.leader",
           "io.ssyncd.node.admin",
           "io.ssyncd.node.status",
-          "io.ssyncd.node.health",
-          "io.ssyncd.node.leadership",
-          "io.ssyncd.node.reporting",
           "io.ssyncd.node.lifecycle");
 
   /**

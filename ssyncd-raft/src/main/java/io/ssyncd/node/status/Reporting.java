@@ -1,4 +1,4 @@
-package io.ssyncd.node.reporting;
+package io.ssyncd.node.status;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogStatus;
@@ -11,18 +11,12 @@ import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.health.Health;
-import io.ssyncd.node.leader.LeaderPromotion;
-import io.ssyncd.node.leadership.Leadership;
+import io.ssyncd.node.health.ReadinessMonitor;
+import io.ssyncd.node.leader.Leadership;
 import io.ssyncd.node.members.MembershipMismatchCheck;
+import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.node.status.ForgottenStopCheck;
-import io.ssyncd.node.status.LeaderChangeHistory;
-import io.ssyncd.node.status.MemberStatusPublisher;
-import io.ssyncd.node.status.NodeStateChangeNotifier;
-import io.ssyncd.node.status.NodeStatusAssembler;
-import io.ssyncd.node.status.ReadinessMonitor;
-import io.ssyncd.node.status.WarningRegistry;
 import io.ssyncd.node.vip.VipFlapDetector;
 import io.ssyncd.node.warning.ClusterWarning;
 import java.time.Duration;

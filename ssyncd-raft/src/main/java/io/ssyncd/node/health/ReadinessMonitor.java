@@ -1,4 +1,4 @@
-package io.ssyncd.node.status;
+package io.ssyncd.node.health;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.node.MemberReadiness;
@@ -14,8 +14,8 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.StandbyRunsProxiesMarkerFile;
 import io.ssyncd.node.feed.UnrestorableRecordsCheck;
 import io.ssyncd.node.ingest.RecordLimiter;
-import io.ssyncd.node.leader.LeaderPromotion;
 import io.ssyncd.node.probe.ProbeMonitor;
+import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.KeepalivedAgreement;
 import io.ssyncd.node.vip.TrackFileUpdater;
@@ -166,15 +166,15 @@ public final class ReadinessMonitor {
   }
 
   /** Returns when this member last served successfully, in Unix milliseconds, or 0. */
-  long lastServedMs() {
+  public long lastServedMs() {
     return inputs.servingRecord().lastServedMs();
   }
 
-  UnrestorableRecordsCheck unrestorableRecords() {
+  public UnrestorableRecordsCheck unrestorableRecords() {
     return inputs.unrestorableRecords();
   }
 
-  ProbeMonitor probes() {
+  public ProbeMonitor probes() {
     return inputs.probes();
   }
 

@@ -1,4 +1,4 @@
-package io.ssyncd.node.leader;
+package io.ssyncd.node.replication;
 
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.MemberContext;

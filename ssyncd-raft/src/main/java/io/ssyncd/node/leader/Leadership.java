@@ -1,4 +1,4 @@
-package io.ssyncd.node.leadership;
+package io.ssyncd.node.leader;
 
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
@@ -7,16 +7,8 @@ import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.health.Health;
-import io.ssyncd.node.leader.FactCollector;
-import io.ssyncd.node.leader.HandoverCoordinator;
-import io.ssyncd.node.leader.HandoverPreparation;
-import io.ssyncd.node.leader.HandoverTrials;
-import io.ssyncd.node.leader.LeaderLeaseRenewer;
-import io.ssyncd.node.leader.LeaderPromotion;
-import io.ssyncd.node.leader.LeadershipController;
-import io.ssyncd.node.leader.LocalReplicaRestorer;
-import io.ssyncd.node.leader.PlannedHandovers;
 import io.ssyncd.node.policy.PolicySettings;
+import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.runtime.MemberRuntime;
 

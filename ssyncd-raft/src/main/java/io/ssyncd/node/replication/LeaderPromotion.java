@@ -1,4 +1,4 @@
-package io.ssyncd.node.leader;
+package io.ssyncd.node.replication;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
