@@ -1,0 +1,142 @@
+package io.ssyncd.haproxy.model;
+
+import io.ssyncd.haproxy.HaproxyEndpoints;
+import io.ssyncd.haproxy.peers.Connector;
+import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.Simulator;
+import io.ssyncd.source.nft.MapGlobs;
+import java.net.SocketAddress;
+import java.net.UnixDomainSocketAddress;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
+
+/** The HAProxy of one simulated host, with its successive processes. No method blocks. */
+final class HaproxyModel {
+  static final String LOCAL_PEER = "haproxy";
+  static final String TABLE = "shop";
+  static final SocketAddress PEER_SOCKET = UnixDomainSocketAddress.of("/simulated/peers.sock");
+  static final SocketAddress ADMIN_SOCKET = UnixDomainSocketAddress.of("/simulated/stats.sock");
+
+  /** The old process learns of a reload up to this long after the new one has started. */
+  private static final int MAX_STOP_DELAY_MS = 20;
+
+  /**
+   * The contents of haproxy.cfg.
+   *
+   * @param servers their names, in the order of their IDs
+   */
+  record Config(List<String> servers, int tableSize, Duration expire) {}
+
+  private final Simulator simulator;
+  private final SimulatedSockets sockets;
+  private final List<ModelProcess> processes = new ArrayList<>();
+  private Config config;
+
+  HaproxyModel(Simulator simulator, Config config) {
+    this.simulator = simulator;
+    this.sockets = new SimulatedSockets(simulator);
+    this.config = config;
+  }
+
+  /** Returns the connector for a process on the same host. */
+  Connector connectorFor(MemberRuntime client) {
+    return sockets.connectorFor(client);
+  }
+
+  /** Returns the real endpoints for a daemon on the same host, with the default settings. */
+  HaproxyEndpoints endpointsFor(MemberRuntime daemon, boolean activeActive) {
+    MapGlobs none = new MapGlobs(List.of());
+    return new HaproxyEndpoints(
+        daemon,
+        new HaproxyConfig(
+            PEER_SOCKET,
+            LOCAL_PEER,
+            ADMIN_SOCKET,
+            new MapGlobs(List.of("*")),
+            /* summedTables= */ none,
+            activeActive,
+            /* perHostAddresses= */ none,
+            /* ignoreHealth= */ none,
+            Duration.ofSeconds(1),
+            /* refreshPercent= */ 10,
+            /* maxEntries= */ 1_000_000,
+            daemon.hostClock(),
+            connectorFor(daemon)));
+  }
+
+  /** Takes effect at the next start or reload. */
+  void configure(Config next) {
+    config = next;
+  }
+
+  boolean isRunning() {
+    return !processes.isEmpty();
+  }
+
+  /** Starts with an empty table, after killing any running processes. */
+  void start() {
+    kill();
+    launch(/* reloading= */ false);
+  }
+
+  void kill() {
+    sockets.stopListening();
+    processes.forEach(ModelProcess::kill);
+    processes.clear();
+  }
+
+  /** Starts a new process, which receives all new clients and then the old process's entries. */
+  void reload() {
+    ModelProcess old = current();
+    launch(/* reloading= */ true);
+    simulator.after(
+        Duration.ofMillis(simulator.random().nextInt(MAX_STOP_DELAY_MS)),
+        () -> {
+          if (processes.contains(old)) {
+            old.stopAndTransferTo(current());
+          }
+        });
+  }
+
+  private void launch(boolean reloading) {
+    ModelProcess process = new ModelProcess(simulator, config, reloading);
+    processes.add(process);
+    sockets.listen(PEER_SOCKET, process::acceptPeer);
+    sockets.listen(ADMIN_SOCKET, process::acceptAdmin);
+  }
+
+  private ModelProcess current() {
+    return processes.get(processes.size() - 1);
+  }
+
+  /** Serves one request, and returns its server. The hold is left to the caller. */
+  String visit(String cookie) {
+    return current().visit(cookie);
+  }
+
+  /** Returns whether ssyncd has ended the current process's hold. */
+  boolean isFilled() {
+    return current().filled;
+  }
+
+  /** Returns the server of each client that has one, without renewing any entry. */
+  SortedMap<String, String> assignments() {
+    SortedMap<String, String> assignments = new TreeMap<>();
+    for (ModelTable.Entry entry : current().table.entries()) {
+      String server = current().serverOf(entry);
+      if (server != null) {
+        assignments.put(entry.key, server);
+      }
+    }
+    return assignments;
+  }
+
+  /** Runs an operator's command in the current process, and returns its output. */
+  String command(String line) {
+    return ModelAdminSession.run(current(), line);
+  }
+}

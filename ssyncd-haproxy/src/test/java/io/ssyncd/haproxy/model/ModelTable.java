@@ -1,0 +1,146 @@
+package io.ssyncd.haproxy.model;
+
+import java.util.Collection;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** The stick table of one process. Times are the simulator's, in milliseconds. */
+final class ModelTable {
+  /** The update IDs of entries that a peer has created lie beyond those of all local updates. */
+  private static final long REMOTE_IDS = 1L << 31;
+
+  static final class Entry {
+    final String key;
+    int serverId;
+    @Nullable String serverName;
+    long tag;
+    long expiresMs;
+    long updateId;
+
+    /** When the table next examines the entry. A short lifetime from a peer does not advance it. */
+    private long queuedUntilMs;
+
+    private long queueRank;
+
+    private Entry(String key) {
+      this.key = key;
+    }
+  }
+
+  final int size;
+  final int expireMs;
+
+  private final LongSupplier nowMs;
+  private final Map<String, Entry> byKey = new TreeMap<>();
+  private final NavigableMap<Long, Entry> byUpdate = new TreeMap<>();
+  private final NavigableSet<Entry> expiryQueue =
+      new TreeSet<>(
+          Comparator.<Entry>comparingLong(entry -> entry.queuedUntilMs)
+              .thenComparingLong(entry -> entry.queueRank));
+  private long queued;
+  private long updates;
+  private long lastLocalUpdateId;
+
+  ModelTable(int size, int expireMs, LongSupplier nowMs) {
+    this.size = size;
+    this.expireMs = expireMs;
+    this.nowMs = nowMs;
+  }
+
+  /** Also returns an expired entry that the table has not examined yet. */
+  @Nullable Entry get(String key) {
+    removeExpired();
+    return byKey.get(key);
+  }
+
+  Collection<Entry> entries() {
+    removeExpired();
+    return List.copyOf(byKey.values());
+  }
+
+  /** Returns the entry with the lowest update ID in the range, or null. */
+  @Nullable Entry nextUpdate(long afterId, long maxId) {
+    removeExpired();
+    Map.Entry<Long, Entry> next = byUpdate.higherEntry(afterId);
+    return next == null || next.getKey() > maxId ? null : next.getValue();
+  }
+
+  long lastLocalUpdateId() {
+    return lastLocalUpdateId;
+  }
+
+  long remainingMs(Entry entry) {
+    return Math.max(0, entry.expiresMs - nowMs.getAsLong());
+  }
+
+  /** Creates or renews an entry for a client or an operator, and queues it for the peers. */
+  Entry storeLocal(String key) {
+    Entry entry = store(key, expireMs);
+    lastLocalUpdateId = ++updates;
+    renumber(entry, lastLocalUpdateId);
+    return entry;
+  }
+
+  /** Creates or overwrites an entry for a peer. An unsent local update stays queued. */
+  Entry storeRemote(String key, long lifetimeMs) {
+    Entry entry = store(key, lifetimeMs);
+    if (entry.updateId == 0) {
+      renumber(entry, ++updates + REMOTE_IDS);
+    }
+    return entry;
+  }
+
+  private Entry store(String key, long lifetimeMs) {
+    Entry entry = get(key);
+    if (entry == null) {
+      while (byKey.size() >= size) {
+        removeOrRequeueFirst(expiryQueue.first().queuedUntilMs);
+      }
+      entry = new Entry(key);
+      byKey.put(key, entry);
+      enqueue(entry, nowMs.getAsLong() + expireMs);
+    }
+    entry.expiresMs = nowMs.getAsLong() + lifetimeMs;
+    return entry;
+  }
+
+  private void renumber(Entry entry, long updateId) {
+    byUpdate.remove(entry.updateId);
+    entry.updateId = updateId;
+    byUpdate.put(updateId, entry);
+  }
+
+  void remove(Entry entry) {
+    byKey.remove(entry.key);
+    byUpdate.remove(entry.updateId);
+    expiryQueue.remove(entry);
+  }
+
+  private void removeExpired() {
+    while (!expiryQueue.isEmpty() && expiryQueue.first().queuedUntilMs <= nowMs.getAsLong()) {
+      removeOrRequeueFirst(nowMs.getAsLong());
+    }
+  }
+
+  private void removeOrRequeueFirst(long expiringByMs) {
+    Entry entry = expiryQueue.pollFirst();
+    if (entry.expiresMs <= expiringByMs) {
+      remove(entry);
+    } else {
+      enqueue(entry, entry.expiresMs);
+    }
+  }
+
+  private void enqueue(Entry entry, long untilMs) {
+    entry.queuedUntilMs = untilMs;
+    entry.queueRank = ++queued;
+    expiryQueue.add(entry);
+  }
+}

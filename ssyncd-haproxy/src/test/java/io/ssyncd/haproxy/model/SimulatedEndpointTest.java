@@ -1,0 +1,179 @@
+package io.ssyncd.haproxy.model;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.haproxy.link.HaproxyLink;
+import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.runtime.SimulatedRuntime;
+import io.ssyncd.node.runtime.Simulator;
+import io.ssyncd.session.Kind;
+import io.ssyncd.testkit.InMemoryReplicatedState;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
+import java.util.function.BooleanSupplier;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+
+/** Runs the real endpoint against the model of HAProxy, on virtual time. */
+class SimulatedEndpointTest {
+  private static final long SEED = Long.getLong("ssyncd.seed", 1);
+  private static final Duration EXPIRE = Duration.ofMinutes(3);
+  private static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+  private final Site site = new Site();
+
+  /** Balancers that share one in-memory replicated state. */
+  private static final class Site implements AutoCloseable {
+    final Simulator simulator = new Simulator(SEED);
+    final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
+
+    final class Balancer {
+      final SimulatedRuntime daemon = simulator.newProcess("daemon");
+      final HaproxyModel haproxy;
+      final Endpoint endpoint;
+
+      Balancer(String... servers) {
+        haproxy =
+            new HaproxyModel(simulator, new HaproxyModel.Config(List.of(servers), 10_000, EXPIRE));
+        haproxy.start();
+        endpoint = haproxy.endpointsFor(daemon, /* activeActive= */ false).open(HaproxyLink.FEED);
+      }
+
+      HaproxyLink link() {
+        return (HaproxyLink) endpoint.source();
+      }
+
+      Balancer lead() throws Exception {
+        endpoint.sink().write(WriteOrder.ofPromotion(cluster.table(), WriteOrder.Fence.NONE));
+        link().start(cluster);
+        return this;
+      }
+
+      void sync() throws Exception {
+        endpoint
+            .sink()
+            .write(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
+      }
+
+      /** Sends new clients, and returns their servers once they are replicated. */
+      SortedMap<String, String> populate(int clients) {
+        SortedMap<String, String> servers = new TreeMap<>();
+        for (int i = 0; i < clients; i++) {
+          servers.put("client" + i, haproxy.visit("client" + i));
+        }
+        await(() -> recordCount() == clients);
+        return servers;
+      }
+
+      Readiness.State readiness() {
+        return endpoint.readiness(cluster.table()).orElseThrow().state();
+      }
+    }
+
+    int recordCount() {
+      return cluster.table().count(Kind.HAPROXY);
+    }
+
+    void await(BooleanSupplier condition) {
+      assertThat(simulator.runUntil(TIMEOUT, condition)).as("seed %s", SEED).isTrue();
+    }
+
+    @Override
+    public void close() {
+      simulator.close();
+    }
+  }
+
+  @AfterEach
+  void endSimulation() {
+    site.close();
+  }
+
+  @Test
+  void standbyWithOtherServerIdsKeepsEveryClientsServer() throws Exception {
+    SortedMap<String, String> servers = site.new Balancer("a", "b", "c").lead().populate(200);
+    Site.Balancer standby = site.new Balancer("c", "a", "b");
+
+    standby.sync();
+
+    assertThat(standby.haproxy.assignments()).isEqualTo(servers);
+    assertThat(standby.haproxy.isFilled()).isTrue();
+    site.await(() -> standby.readiness() == Readiness.State.READY);
+  }
+
+  @Test
+  void refillsARestartedHaproxy() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b", "c").lead();
+    SortedMap<String, String> servers = leader.populate(200);
+
+    leader.haproxy.kill();
+    site.await(() -> leader.link().problem() != null);
+    leader.haproxy.start();
+    site.await(() -> leader.link().isRefilling() && leader.link().problem() == null);
+    leader.sync();
+
+    assertThat(leader.haproxy.assignments()).isEqualTo(servers);
+    assertThat(site.recordCount()).isEqualTo(200);
+  }
+
+  @Test
+  void reloadLosesNoEntryAndRaisesNoWarning() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b", "c").lead();
+    SortedMap<String, String> servers = leader.populate(200);
+
+    leader.haproxy.reload();
+    assertThat(site.simulator.runUntil(TIMEOUT, () -> leader.link().problem() != null)).isFalse();
+
+    assertThat(leader.link().connectionCount()).isEqualTo(2);
+    assertThat(leader.haproxy.assignments()).isEqualTo(servers);
+    assertThat(site.recordCount()).isEqualTo(200);
+  }
+
+  @Test
+  void deletesIdleRecordsWhenTheyExpire() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b", "c").lead();
+    leader.populate(20);
+
+    site.simulator.runFor(EXPIRE.minusSeconds(10));
+    assertThat(site.recordCount()).isEqualTo(20);
+    leader.haproxy.visit("client0");
+    site.simulator.runFor(TIMEOUT);
+
+    assertThat(site.recordCount()).isEqualTo(1);
+  }
+
+  @Test
+  void findsAClearedEntryOfALargeTableThroughTheAdminSocket() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b", "c").lead();
+    leader.populate(6000);
+    site.simulator.runFor(Duration.ofSeconds(5));
+    long fullReads = leader.link().fullReadCount();
+
+    leader.haproxy.command("clear table shop key client7");
+
+    site.await(() -> site.recordCount() == 5999);
+    assertThat(leader.link().fullReadCount()).isEqualTo(fullReads);
+  }
+
+  @Test
+  void oneSeedGivesOneHistory() throws Exception {
+    try (Site other = new Site()) {
+      assertThat(reloadAndDescribe(site)).isEqualTo(reloadAndDescribe(other));
+    }
+  }
+
+  private static List<Object> reloadAndDescribe(Site site) throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b", "c").lead();
+    leader.populate(100);
+    leader.haproxy.reload();
+    leader.sync();
+    site.simulator.runFor(TIMEOUT);
+    return List.of(
+        site.cluster.acceptedMutations(), site.simulator.nanos(), site.simulator.eventCount());
+  }
+}
