@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /** The HAProxy of one simulated host, with its successive processes. No method blocks. */
 final class HaproxyModel {
@@ -23,6 +24,8 @@ final class HaproxyModel {
 
   /** The old process learns of a reload up to this long after the new one has started. */
   private static final int MAX_STOP_DELAY_MS = 20;
+
+  private static final long HOLD_MS = 5000;
 
   /**
    * The contents of haproxy.cfg.
@@ -66,6 +69,10 @@ final class HaproxyModel {
             /* maxEntries= */ 1_000_000,
             daemon.hostClock(),
             connectorFor(daemon)));
+  }
+
+  void closeClientConnections() {
+    sockets.closeClientConnections();
   }
 
   /** Takes effect at the next start or reload. */
@@ -121,6 +128,20 @@ final class HaproxyModel {
   /** Returns whether ssyncd has ended the current process's hold. */
   boolean isFilled() {
     return current().filled;
+  }
+
+  /** Returns whether the guide's hold would delay a request. */
+  boolean isHolding() {
+    return !isFilled() && current().nowMs() - current().startedMs < HOLD_MS;
+  }
+
+  /** Returns the server to which a client would stick after the hold, or null. Renews no entry. */
+  @Nullable String serverOf(String cookie) {
+    ModelTable.Entry entry = current().table.get(cookie);
+    if (entry == null && current().resync == ModelProcess.Resync.FROM_OLD_PROCESS && isHolding()) {
+      entry = processes.get(processes.size() - 2).table.get(cookie);
+    }
+    return entry == null ? null : current().serverOf(entry);
   }
 
   /** Returns the server of each client that has one, without renewing any entry. */

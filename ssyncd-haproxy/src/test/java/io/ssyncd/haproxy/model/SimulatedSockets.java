@@ -11,8 +11,11 @@ import java.nio.channels.SelectionKey;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.function.Function;
@@ -21,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /** The Unix sockets of one simulated host. Bytes arrive in order, and some after a random delay. */
 final class SimulatedSockets {
   /** One in this many writes is delayed. The others need no thread switch, and keep runs fast. */
-  private static final int DELAYED_WRITES = 4;
+  private static final int DELAYED_WRITES = 8;
 
   private static final int MAX_DELAY_NANOS = 1_000_000;
 
@@ -35,6 +38,7 @@ final class SimulatedSockets {
 
   private final Simulator simulator;
   private final Map<SocketAddress, Function<Connection, Handler>> listeners = new HashMap<>();
+  private final Set<Connection> open = new LinkedHashSet<>();
 
   SimulatedSockets(Simulator simulator) {
     this.simulator = simulator;
@@ -49,6 +53,11 @@ final class SimulatedSockets {
     listeners.clear();
   }
 
+  /** Acts as the kernel does when the clients' process has ended. */
+  void closeClientConnections() {
+    List.copyOf(open).forEach(Connection::close);
+  }
+
   Connector connectorFor(MemberRuntime client) {
     return new Connector() {
       @Override
@@ -58,6 +67,7 @@ final class SimulatedSockets {
         }
         Connection connection = new Connection(client);
         connection.handler = listeners.get(address).apply(connection);
+        open.add(connection);
         return connection;
       }
 
@@ -185,6 +195,7 @@ final class SimulatedSockets {
 
     @Override
     public void close() {
+      open.remove(this);
       toServer.deliver(
           () -> {
             Handler closing = handler;

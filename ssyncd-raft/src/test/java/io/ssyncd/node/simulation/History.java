@@ -33,6 +33,7 @@ public final class History {
   /** The site must be settled for this long at the end. No new client arrives meanwhile. */
   private static final Duration CALM = Duration.ofSeconds(30);
 
+  private static final Duration HOLD_POLL = Duration.ofMillis(10);
   private static final int CLIENTS = 60;
 
   /**
@@ -163,6 +164,10 @@ public final class History {
     List<Host> targets =
         site.mode == Site.Mode.ACTIVE_ACTIVE ? routedTo() : site.keepalived.holders();
     Host host = targets.isEmpty() ? null : pick(targets);
+    if (host != null && host.proxyRuns && host.proxy.isHolding()) {
+      simulator.after(HOLD_POLL, () -> visit(client, interval, departure));
+      return;
+    }
     if (host != null && host.proxyRuns) {
       site.oracle.onServed(client, host, host.proxy.serve(client));
     }

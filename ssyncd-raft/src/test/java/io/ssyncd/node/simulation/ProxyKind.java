@@ -40,6 +40,11 @@ public interface ProxyKind {
     /** Replaces the running process as gently as the proxy can, and keeps its sessions. */
     void reload();
 
+    /** Returns whether the running proxy delays requests until it has its sessions. */
+    default boolean isHolding() {
+      return false;
+    }
+
     /** Returns the server that gets the client's request. Called only while the proxy runs. */
     int serve(int client);
 
