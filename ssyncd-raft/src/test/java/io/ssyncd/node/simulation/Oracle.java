@@ -158,8 +158,10 @@ final class Oracle {
     } else {
       require(!client.purged, number, "The purged session of client %d has returned.");
       require(client.givenServers.get(server), number, "Client %d never had its committed server.");
+      // Among active-active balancers, the first committed server wins every conflict.
+      boolean mayMove = site.mode != Site.Mode.ACTIVE_ACTIVE && isContested(client);
       require(
-          client.committedServer == null || client.purgeRequested || isContested(client),
+          client.committedServer == null || client.purgeRequested || mayMove,
           number,
           "The committed session of client %d was moved.");
     }
