@@ -194,7 +194,7 @@ public final class SyncNode implements AutoCloseable {
         DataDirectory.open(config.dataDirectory(), cluster(), config.name(), alone);
     factories.forEach(EndpointFactory::prepareToOpen);
     MaintenanceModeFlag maintenanceMode = new MaintenanceModeFlag(config.dataDirectory());
-    MemberContext.Threads threads = MemberContext.Threads.of(runtime, config.name());
+    MemberContext.Loops threads = MemberContext.Loops.of(runtime, config.name());
     return new MemberContext(
         runtime, config, tuning, raft, table, directory, maintenanceMode, threads);
   }

@@ -15,7 +15,7 @@ public record MemberContext(
     SessionTable table,
     DataDirectory directory,
     MaintenanceModeFlag maintenanceMode,
-    Threads threads) {
+    Loops threads) {
 
   public String name() {
     return config.name();
@@ -45,7 +45,7 @@ public record MemberContext(
    * @param faults samples the warnings for the other members, and runs checks that may block
    * @param persistence writes to disk the time at which the local replica was last up to date
    */
-  public record Threads(
+  public record Loops(
       NodeLoop node,
       NodeLoop ingest,
       NodeLoop vipPoller,
@@ -55,8 +55,8 @@ public record MemberContext(
       NodeLoop persistence)
       implements AutoCloseable {
 
-    public static Threads of(MemberRuntime runtime, String member) {
-      return new Threads(
+    public static Loops of(MemberRuntime runtime, String member) {
+      return new Loops(
           runtime.newLoop("ssyncd-node-" + member),
           runtime.newLoop("ssyncd-ingest-" + member),
           runtime.newLoop("ssyncd-watch-" + member),

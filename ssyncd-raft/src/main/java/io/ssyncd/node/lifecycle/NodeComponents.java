@@ -115,7 +115,7 @@ public final class NodeComponents {
    * after {@link #startRaftLog}.
    */
   public void openEndpointsAndStartPeriodicTasks() {
-    MemberContext.Threads threads = context.threads();
+    MemberContext.Loops threads = context.threads();
     LocalFeedRegistry feeds = replication.feeds;
     Duration vipPollInterval = context.tuning().vipPollInterval();
     // Applying the stored log can take seconds, which is not a stall of the node thread.

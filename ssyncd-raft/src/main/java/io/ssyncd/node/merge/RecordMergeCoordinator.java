@@ -66,7 +66,7 @@ public final class RecordMergeCoordinator implements TableListener {
 
   private final Cluster cluster;
   private final Supplier<@Nullable LeaderFeeds> leading;
-  private final MemberContext.Threads threads;
+  private final MemberContext.Loops threads;
 
   private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
