@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -126,10 +127,14 @@ class PurgeTest {
   private static List<Path> filesWith(String text, TestClusterMember member) {
     try (Stream<Path> files = Files.walk(member.dataDirectory())) {
       return files.filter(Files::isRegularFile).filter(file -> fileContains(file, text)).toList();
-    } catch (UncheckedIOException | IOException e) {
-      // A file was deleted during the scan. Report a match, because the files not yet scanned may
-      // contain the text.
-      return List.of(member.dataDirectory());
+    } catch (UncheckedIOException e) {
+      if (e.getCause() instanceof NoSuchFileException) {
+        // A file was renamed or deleted during the scan, so the scan may have missed the text.
+        return filesWith(text, member);
+      }
+      throw e;
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
   }
 
