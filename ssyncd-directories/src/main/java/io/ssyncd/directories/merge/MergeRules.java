@@ -61,6 +61,9 @@ public final class MergeRules {
   }
 
   private static boolean remoteWins(Version local, Version remote, boolean upgraded) {
+    if (upgraded && replacesDataOf(remote, local) != replacesDataOf(local, remote)) {
+      return replacesDataOf(remote, local);
+    }
     boolean remoteKnowsLocal = remote.seen().contains(local.dot());
     boolean localKnowsRemote = local.seen().contains(remote.dot());
     if (remoteKnowsLocal != localKnowsRemote) {
@@ -92,6 +95,21 @@ public final class MergeRules {
       }
     }
     return PREFERENCE.compare(remote, local) > 0;
+  }
+
+  /**
+   * Returns whether a version has deleted or replaced the data whose attributes the other changed
+   * concurrently. The dots cannot tell, because a version also stands for equal concurrent changes,
+   * and the other may have won against only one of them.
+   */
+  private static boolean replacesDataOf(Version version, Version other) {
+    return !other.isTombstone()
+        && !other.content().isDirectory()
+        && other.changesOnlyAttributes()
+        && (version.isTombstone() || !version.content().hasSameData(other.content()))
+        && version.history().containsAll(other.edits())
+        && !other.seen().containsAll(version.edits())
+        && !version.seen().containsAll(other.seen());
   }
 
   private static boolean addsOnlyAttributes(Version version, Version other) {

@@ -80,6 +80,19 @@ class MergeRulesTest {
   }
 
   @Test
+  void newAttributesLoseAgainstADeletionThatWasMergedWithAnOlderOne() {
+    Version base = write(null, C, "one", 25);
+    Version edit = write(base, A, "two", 20);
+    Version olderDeletion = delete(base, C);
+    Version bothDeletions = merge(delete(edit, A), olderDeletion);
+    Author author = new Author(B, -1, /* upgraded= */ true, /* joining= */ false);
+    Version touched = author.write(edit, file("two", 30), /* found= */ false, 0, ++counter);
+
+    assertThat(bothDeletions.dot()).isEqualTo(olderDeletion.dot());
+    assertWins(bothDeletions, merge(touched, olderDeletion), Reason.DELETED);
+  }
+
+  @Test
   void aSweptTombstoneStopsCirculating() {
     Author author = new Author(A, -1, /* upgraded= */ true, /* joining= */ false);
     Version file = author.write(null, file("one", 10), /* found= */ false, 1000, 1);
