@@ -213,7 +213,10 @@ final class SimulatedHistory {
     NavigableMap<String, Content> expected =
         lagging ? editAlone(author) : new TreeMap<>(author.tree);
     author.scan();
-    Set<String> known = Set.copyOf(author.index.keySet());
+    // Another member may still have a tombstone that the author has swept.
+    Set<String> known = new TreeSet<>(author.index.keySet());
+    members.forEach(
+        member -> member.index.keySet().stream().filter(oracle::wasSwept).forEach(known::add));
     for (int count = random.nextInt(1, 4); count > 0; count--) {
       join(pick(members.stream().filter(member -> !member.equals(author)).toList()));
       communicate(15);
