@@ -397,7 +397,15 @@ final class Installer {
     Row row = step.row;
     Version next = step.intent.version();
     String path = step.intent.path();
-    if (!store.receiveOnly && row != null && row.version().isLiveDirectory()) {
+    // A joining member's directory must not displace a file for entries that have no row, such as
+    // files that still settle.
+    boolean awaitsEntries =
+        store.isUpgraded()
+            && !next.isTombstone()
+            && row != null
+            && row.version().isFromJoin()
+            && !hasLiveChildren(row);
+    if (!store.receiveOnly && !awaitsEntries && row != null && row.version().isLiveDirectory()) {
       if (store.isUpgraded()
           && !next.isTombstone()
           && rejectJoinedEntries(row, step.item.offer.peer())) {

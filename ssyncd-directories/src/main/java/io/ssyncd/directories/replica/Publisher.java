@@ -520,8 +520,9 @@ final class Publisher {
   /** Returns whether an entry without a row belongs to the copy with which this member joined. */
   private boolean predatesJoin(String path, EntryStat stat) {
     // The first copy does not wait for open or settling files. The join continues for such a file
-    // while it blocks the cluster's version, even if it has changed since.
-    if (birthMs(stat) < store.index.get(Variable.JOINED) && store.index.pending.contains(path)) {
+    // while it blocks the cluster's version of its path or a parent, even if it has changed since.
+    if (birthMs(stat) < store.index.get(Variable.JOINED)
+        && RawPaths.withAncestors(path).anyMatch(store.index.pending::contains)) {
       return true;
     }
     long scanEnded = store.index.get(Variable.FIRST_SCAN_ENDED);

@@ -7,6 +7,7 @@ import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.merge.Author;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -154,6 +155,26 @@ class JoinTest extends ClusterFixture {
 
     assertThat(a.read("video")).isEqualTo("intact");
     assertThat(kept(true)).containsExactly("int");
+  }
+
+  @Test
+  void aDirectoryWhoseFilesStillSettleDisplacesNoFile() throws Exception {
+    cluster.bigFileBytes = 3;
+    cluster.maxLag = Duration.ofSeconds(2);
+    a.write("video", "intact", 1000);
+    cluster.start();
+    c.stop();
+    c.shell("rm -r ../data video; mkdir video; printf part > video/1");
+    c.start();
+    until(() -> c.status().failed() == 1 || !Files.isRegularFile(a.root.resolve("video")));
+    assertThat(a.root.resolve("video")).isRegularFile();
+
+    // The new time ends the wait for big-settle.
+    c.shell("touch -d '2 minutes ago' video/1");
+    cluster.awaitEqual();
+
+    assertThat(a.read("video")).isEqualTo("intact");
+    assertThat(kept(true)).containsExactly("part");
   }
 
   @Test
