@@ -73,7 +73,7 @@ final class MemberLog implements ReplicatedLog {
   private final NodeLoop thread;
   private final List<Peer> peers = new ArrayList<>();
   private final Deque<Proposal> proposals = new ArrayDeque<>();
-  private Comparator<LogMember> heirs = Comparator.comparing(LogMember::name);
+  private Comparator<LogMember> successorRanking = Comparator.comparing(LogMember::name);
   private @Nullable StateMachine machine;
   private @Nullable LogListener listener;
   private @Nullable Questions handler;
@@ -419,7 +419,7 @@ final class MemberLog implements ReplicatedLog {
 
   @Override
   public void preferHeirs(Comparator<LogMember> ranking) {
-    heirs = ranking;
+    successorRanking = ranking;
   }
 
   @Override
@@ -427,8 +427,10 @@ final class MemberLog implements ReplicatedLog {
     if (role == Role.LEADER) {
       members().stream()
           .filter(member -> member.reachable() && !member.name().equals(host.name))
-          .max(Comparator.comparing((LogMember member) -> !member.witness()).thenComparing(heirs))
-          .map(heir -> transfer(heir.name()).handle((done, error) -> error == null))
+          .max(
+              Comparator.comparing((LogMember member) -> !member.witness())
+                  .thenComparing(successorRanking))
+          .map(successor -> transfer(successor.name()).handle((done, error) -> error == null))
           .ifPresent(
               ended -> process.join(process.completeOnTimeout(ended, false, HANDOVER_AT_CLOSE)));
     }
