@@ -129,6 +129,7 @@ public final class History {
 
   private void play() {
     site.hosts.forEach(Host::boot);
+    site.proxies.addWorkload(new SiteView(this, site));
     for (int number = 0; number < CLIENTS; number++) {
       int client = number;
       Duration arrival = between(Duration.ZERO, number % 2 == 0 ? FIRST_FAULT : ALL_REPAIRED);
@@ -176,7 +177,7 @@ public final class History {
   }
 
   /** The example's health check passes without a daemon, so only a daemon can withdraw its host. */
-  private List<Host> routedTo() {
+  List<Host> routedTo() {
     return site.balancers().stream()
         .filter(host -> host.proxyRuns)
         .filter(
@@ -293,13 +294,13 @@ public final class History {
         });
   }
 
-  private interface Command {
+  interface Command {
     void run(SyncNode node)
         throws ExecutionException, InterruptedException, IOException, LogUnavailableException;
   }
 
   /** Runs a command in the host's daemon. During a fault, the command may fail. */
-  private void command(Host host, String name, Command command) {
+  void command(Host host, String name, Command command) {
     SyncNode node = host.node;
     if (node == null) {
       return;

@@ -67,9 +67,10 @@ final class Oracle {
   final Map<Exemption, Long> exemptions = new EnumMap<>(Exemption.class);
   long requests;
   long healthyStatuses;
+  final SessionTable committed = new SessionTable();
+  Runnable afterCommit = () -> {};
 
   private final Site site;
-  private final SessionTable committed = new SessionTable();
   private final List<Client> clients = new ArrayList<>();
 
   /** Since when each host has had a running proxy and a daemon with a quorum, or NEVER. */
@@ -139,6 +140,7 @@ final class Oracle {
       return;
     }
     var unused = committed.apply(index, entry.atMs(), entry.bytes());
+    afterCommit.run();
     for (int number = 0; number < clients.size(); number++) {
       Client client = clients.get(number);
       SessionRecord record = committed.get(site.proxies.keyOf(number));

@@ -30,6 +30,9 @@ public interface ProxyKind {
   /** Returns the server that a replicated record names, or null if it names none. */
   @Nullable Integer serverOf(SessionRecord record);
 
+  /** Schedules the clients, commands and checks that only this kind of proxy has. */
+  default void addWorkload(SiteView site) {}
+
   /** The proxy of one host, through all its restarts. No method may block. */
   interface Proxy {
     /** Starts a process without sessions. */
