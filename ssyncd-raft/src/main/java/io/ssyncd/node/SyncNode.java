@@ -237,7 +237,7 @@ public final class SyncNode implements AutoCloseable {
 
   /** Returns this member's current status. Never blocks. */
   public NodeStatus status() {
-    return started().reporting.status.currentStatus();
+    return started().reporting().currentStatus();
   }
 
   /**
@@ -245,7 +245,7 @@ public final class SyncNode implements AutoCloseable {
    * zero. A stall of many seconds means that the process should be restarted. Never blocks.
    */
   public Duration stalled() {
-    Duration node = started().dispatcher.timeSinceLastTick();
+    Duration node = started().timeSinceLastTick();
     Duration raftLog = raft.stalled();
     return node.compareTo(raftLog) > 0 ? node : raftLog;
   }
@@ -256,7 +256,7 @@ public final class SyncNode implements AutoCloseable {
    * sync). Never blocks.
    */
   public FollowedSinks followed() {
-    return started().replication.standbySync.standbySyncStatus();
+    return started().replication().standbySyncStatus();
   }
 
   /**
@@ -336,7 +336,7 @@ public final class SyncNode implements AutoCloseable {
    * @return the report; the future fails only on an internal error
    */
   public CompletableFuture<WriteReport> write(WriteRequest request) {
-    return started().commands.writes.write(request);
+    return started().commands().writer().write(request);
   }
 
   /**
@@ -347,7 +347,7 @@ public final class SyncNode implements AutoCloseable {
    *     invalid, or with {@link UnknownFarmException} if it stops or clears an unknown farm.
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
-    return started().commands.execute(operation);
+    return started().commands().execute(operation);
   }
 
   /**
@@ -361,7 +361,7 @@ public final class SyncNode implements AutoCloseable {
    *     cleared.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    return started().commands.clear(kind, scope);
+    return started().commands().clear(kind, scope);
   }
 
   /**
@@ -377,7 +377,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public PurgeReport purge(Predicate<SessionRecord> recordFilter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return started().commands.purges.purge(recordFilter, dryRun);
+    return started().commands().purge(recordFilter, dryRun);
   }
 
   /**
@@ -385,12 +385,12 @@ public final class SyncNode implements AutoCloseable {
    * they are committed. Returns normally if the proxy or the quorum is unreachable.
    */
   public void commitLocalOverrides() throws InterruptedException {
-    started().commands.overrides.commitLocalChanges();
+    started().commands().commitLocalOverrides();
   }
 
   /** Returns this member's endpoint for a kind of overrides, if it is open. Do not close it. */
   public Optional<Endpoint> overrideEndpoint(Kind kind) {
-    return started().commands.overrides.endpoint(kind);
+    return started().commands().overrideEndpoint(kind);
   }
 
   /**
@@ -403,7 +403,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return started().commands.overrides.reset(filter, dryRun);
+    return started().commands().resetOverrides(filter, dryRun);
   }
 
   /**
@@ -417,7 +417,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public SavedTable save(OutputStream to)
       throws IOException, LogUnavailableException, InterruptedException {
-    return started().commands.snapshots.save(to, key -> false).orElseThrow();
+    return started().commands().backups().save(to, key -> false).orElseThrow();
   }
 
   /**
@@ -428,7 +428,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {
-    return started().commands.snapshots.save(to, withheld);
+    return started().commands().backups().save(to, withheld);
   }
 
   /**
@@ -440,7 +440,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public Optional<SavedTable> saveLocalReplica(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException {
-    return started().commands.snapshots.saveLocalReplica(to, withheld);
+    return started().commands().backups().saveLocalReplica(to, withheld);
   }
 
   /**
@@ -461,7 +461,7 @@ public final class SyncNode implements AutoCloseable {
   /** Like {@link #restore(InputStream, boolean)}, but also restores the given override kinds. */
   public RestoreReport restore(InputStream from, boolean otherCluster, Set<Kind> includedOverrides)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
-    return started().commands.snapshots.restore(from, otherCluster, includedOverrides);
+    return started().commands().backups().restore(from, otherCluster, includedOverrides);
   }
 
   /**
@@ -471,7 +471,7 @@ public final class SyncNode implements AutoCloseable {
    * @return whether an unfinished restore existed
    */
   public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
-    return started().commands.snapshots.abandonUnfinishedRestoreIfAny();
+    return started().commands().backups().abandonUnfinishedRestoreIfAny();
   }
 
   /**
@@ -481,7 +481,7 @@ public final class SyncNode implements AutoCloseable {
    *     LogUnavailableException}
    */
   public CompletableFuture<DigestReport> compareDigests() {
-    return started().cluster.digests.compareMemberDigests();
+    return started().cluster().digests().compareMemberDigests();
   }
 
   /**
@@ -493,7 +493,7 @@ public final class SyncNode implements AutoCloseable {
    */
   public TableDiff diff(String first, String second, int maxRecords)
       throws LogUnavailableException, InterruptedException {
-    return started().commands.diffs.compare(first, second, maxRecords);
+    return started().commands().diff(first, second, maxRecords);
   }
 
   /**
@@ -505,7 +505,7 @@ public final class SyncNode implements AutoCloseable {
    *     names the leader
    */
   public CompletableFuture<RecordImport> beginImport(String name) {
-    return started().commands.beginImportIfLeader(name);
+    return started().commands().beginImportIfLeader(name);
   }
 
   /**
@@ -520,7 +520,7 @@ public final class SyncNode implements AutoCloseable {
       throws LogUnavailableException, InterruptedException {
     List<SessionKey> held =
         find(keyFilter, Histories.MAX_RECORDS).stream().map(SessionRecord::key).toList();
-    return started().commands.histories.read(keyFilter, held, maxChanges);
+    return started().commands().history(keyFilter, held, maxChanges);
   }
 
   /**
@@ -529,8 +529,8 @@ public final class SyncNode implements AutoCloseable {
    */
   public void visitSummedCounters(BiConsumer<String, SessionRecord> visitor) {
     started()
-        .replication
-        .feeds
+        .replication()
+        .feeds()
         .visitCounters(
             (member, entry) -> visitor.accept(member == null ? config.name() : member, entry));
   }
@@ -540,7 +540,7 @@ public final class SyncNode implements AutoCloseable {
    * mode and faults of the local proxy count. Never blocks.
    */
   public Optional<String> findReasonToWithdraw() {
-    return started().health.findReasonToWithdraw();
+    return started().health().findReasonToWithdraw();
   }
 
   /** Returns up to {@code maxRecords} replicated records whose keys match the filter. */
@@ -561,12 +561,12 @@ public final class SyncNode implements AutoCloseable {
    * ssyncd version and its uptime. Never blocks.
    */
   public List<NodeStatus.MemberDetails> memberDetails() {
-    return started().cluster.members.listMemberDetails();
+    return started().cluster().members().listMemberDetails();
   }
 
   /** Returns the recent leader changes that this member observed, newest first. Never blocks. */
   public List<LeaderChange> leaderChanges() {
-    return started().reporting.leaders.newestFirst();
+    return started().reporting().leaderChanges();
   }
 
   /** Returns the number of record changes applied since the daemon started. Never blocks. */
@@ -579,7 +579,7 @@ public final class SyncNode implements AutoCloseable {
    * as secret if this host does not know its service's session type. Never blocks.
    */
   public boolean isSecret(SessionKey key) {
-    return started().replication.feeds.mayContainSecret(key);
+    return started().replication().feeds().mayContainSecret(key);
   }
 
   /**
@@ -596,7 +596,7 @@ public final class SyncNode implements AutoCloseable {
    * cluster uses a stable ID.
    */
   public HostRecords known() {
-    return started().replication.feeds;
+    return started().replication().feeds();
   }
 
   /**
@@ -609,7 +609,7 @@ public final class SyncNode implements AutoCloseable {
    *     eligible.
    */
   public CompletableFuture<Void> transfer(@Nullable String member) {
-    return started().leadership.plannedHandovers.transferTo(member);
+    return started().leadership().transferTo(member);
   }
 
   /**
@@ -620,9 +620,7 @@ public final class SyncNode implements AutoCloseable {
    * @param member the successor; null selects the best other member
    */
   public LeadershipTransferDecision checkLeadershipTransfer(@Nullable String member) {
-    NodeComponents parts = started();
-    return parts.leadership.plannedHandovers.check(
-        member, parts.replication.feeds.hasRecentClientTraffic(), /* retry= */ false);
+    return started().leadership().checkTransfer(member);
   }
 
   /**
@@ -630,7 +628,7 @@ public final class SyncNode implements AutoCloseable {
    * type is internal to the daemon and may change; other programs use {@link #transfer}.
    */
   public VerifiedHandovers verifiedHandovers() {
-    return started().leadership.verifiedHandovers;
+    return started().leadership().verifiedHandovers();
   }
 
   /**
@@ -639,7 +637,7 @@ public final class SyncNode implements AutoCloseable {
    * would stay leader. Never blocks.
    */
   public Optional<String> betterLeader() {
-    return Optional.ofNullable(started().leadership.controller.lastDecision().betterLeader());
+    return Optional.ofNullable(started().leadership().lastDecision().betterLeader());
   }
 
   /**
@@ -647,7 +645,7 @@ public final class SyncNode implements AutoCloseable {
    * blocks.
    */
   public boolean isOutOfService() {
-    return started().context.maintenanceMode().isEnabled();
+    return started().isInMaintenanceMode();
   }
 
   /**
@@ -712,11 +710,11 @@ public final class SyncNode implements AutoCloseable {
    * could be an old one.
    */
   boolean hasCaughtUpWithLogSinceStartup() {
-    return started().cluster.startup.isCaughtUp();
+    return started().cluster().replica().isCaughtUp();
   }
 
   /** Returns the counters of ingested batches and changes. For tests. */
   IngestCounters ingestCounters() {
-    return started().replication.leaderTerms.ingestCounters();
+    return started().replication().ingestCounters();
   }
 }

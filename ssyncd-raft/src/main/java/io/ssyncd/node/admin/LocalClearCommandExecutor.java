@@ -5,8 +5,8 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.LocalReplica;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.base.StartupBarrier;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -42,15 +42,15 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Commands that are replayed from the log at startup are ignored, because they would delete
  * newer records. Standby sync removes the leftovers of such commands instead. The {@link
- * StartupBarrier} determines where the replay ends.
+ * LocalReplica} determines where the replay ends.
  *
  * <p>Thread-safe.
  */
-public final class LocalClearCommandExecutor implements TableListener {
+final class LocalClearCommandExecutor implements TableListener {
 
   private static final Logger log = LoggerFactory.getLogger(LocalClearCommandExecutor.class);
 
-  private final StartupBarrier startup;
+  private final LocalReplica replica;
   private final LocalFeedRegistry feeds;
   private final NodeLoop loop;
   private final TableView table;
@@ -68,9 +68,9 @@ public final class LocalClearCommandExecutor implements TableListener {
   /** For each feed, the warning about the last failed call of {@link Endpoint#forgetDeleted}. */
   private final Map<Feed, Warning> diskFailures = new ConcurrentHashMap<>();
 
-  public LocalClearCommandExecutor(
+  LocalClearCommandExecutor(
       MemberContext context, Cluster cluster, LocalFeedRegistry feeds, TableView table) {
-    this.startup = cluster.startup;
+    this.replica = cluster.replica();
     this.table = table;
     this.feeds = feeds;
     this.loop = context.loop();
@@ -93,7 +93,7 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    if (startup.mayBeReplayed(index) || outcome != Outcome.APPLIED) {
+    if (replica.mayBeReplayed(index) || outcome != Outcome.APPLIED) {
       return;
     }
     if (entry instanceof Entry.Command command
@@ -109,7 +109,7 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   @Override
   public void restored(long index) {
-    if (startup.isCaughtUp()) {
+    if (replica.isCaughtUp()) {
       forgetDeletedRecords();
     }
   }
@@ -126,7 +126,7 @@ public final class LocalClearCommandExecutor implements TableListener {
 
   /** Catches up on the purges that were applied while the feed was stopped. */
   public void onOpened(LocalFeed local) {
-    if (startup.isCaughtUp() && local.isOpen()) {
+    if (replica.isCaughtUp() && local.isOpen()) {
       forgetDeletedRecords(local);
     }
   }

@@ -16,7 +16,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 
 /** Commits operator commands, such as start, stop and clear, to the Raft log. Thread-safe. */
-public final class OperatorCommandExecutor {
+final class OperatorCommandExecutor {
   /** The maximum number of commands that may await their commit at the same time. */
   static final int MAX_IN_FLIGHT = 256;
 
@@ -35,7 +35,7 @@ public final class OperatorCommandExecutor {
   /**
    * @param timeout how long to retry a command before it fails
    */
-  public OperatorCommandExecutor(
+  OperatorCommandExecutor(
       MemberRuntime runtime, Proposer proposer, TableView table, Duration timeout) {
     this.runtime = runtime;
     this.proposer = proposer;

@@ -2,87 +2,169 @@ package io.ssyncd.node.admin;
 
 import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.PurgeReport;
 import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.UnknownFarmException;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.base.StartupBarrier;
+import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.cluster.Cluster;
+import io.ssyncd.node.diff.TableDiff;
 import io.ssyncd.node.diff.TableDiffs;
 import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.history.Aliases;
 import io.ssyncd.node.history.Histories;
+import io.ssyncd.node.history.LogHistory;
+import io.ssyncd.node.leader.LocalReplicaRestorer;
+import io.ssyncd.node.members.WarningRegistry;
+import io.ssyncd.node.members.WarningRegistry.Section;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.replication.Replication;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
- * Wires the components that run operators' commands, and validates the commands that go into the
- * Raft log. Thread-safe.
+ * Runs operators' commands, and validates those that go into the Raft log. Thread-safe. {@code
+ * SyncNode} documents the commands.
  */
 public final class OperatorCommands {
-  public final WriteCommandExecutor writes;
-  public final LocalClearCommandExecutor clears;
-  public final PostPurgeLogCompactor purgeCompactor;
-  public final PurgeCoordinator purges;
-  public final OverrideCommands overrides;
-  public final ReplicatedStateBackupAndRestore snapshots;
-  public final TableDiffs diffs;
-  public final Histories histories;
+  private static final Logger log = LoggerFactory.getLogger(OperatorCommands.class);
+  private final WriteCommandExecutor writes;
+  private final LocalClearCommandExecutor clears;
+  private final PurgeCoordinator purges;
+  private final ReplicatedStateBackupAndRestore snapshots;
+  private final TableDiffs diffs;
+  private final Histories histories;
   private final MemberContext context;
-  private final StartupBarrier startup;
   private final Replication replication;
   private final OperatorCommandExecutor executor;
+  private final LocalFeedRegistry feeds;
+  private final SessionTable table;
+  private final Cluster cluster;
 
   /**
    * @param onLastKnownWritten called on any thread after a full restore from the local replica
    */
   public OperatorCommands(
       MemberContext context,
+      WarningRegistry warnings,
       Cluster cluster,
       Replication replication,
       Runnable onLastKnownWritten) {
-    LocalFeedRegistry feeds = replication.feeds;
-    SessionTable table = context.table();
+    feeds = replication.feeds();
+    table = context.table();
     Duration timeout = context.tuning().commandTimeout();
     this.context = context;
-    this.startup = cluster.startup;
+    this.cluster = cluster;
     this.replication = replication;
-    executor = new OperatorCommandExecutor(context.runtime(), cluster.proposer, table, timeout);
+    executor = new OperatorCommandExecutor(context.runtime(), cluster.proposer(), table, timeout);
     writes =
         new WriteCommandExecutor(
             context,
             cluster,
-            replication.clockOffset::leaderClockAheadOfLocalMs,
+            replication::leaderClockAheadMs,
             feeds,
-            replication.promotion::leaderTerm,
+            replication.promotion()::leaderTerm,
             onLastKnownWritten);
-    clears = new LocalClearCommandExecutor(context, cluster, feeds, replication.localTimeTable);
-    purgeCompactor = new PostPurgeLogCompactor(context.raft());
-    purges = new PurgeCoordinator(context, cluster, purgeCompactor, feeds);
-    overrides = new OverrideCommands(table, cluster.proposer, feeds);
-    snapshots = new ReplicatedStateBackupAndRestore(context, cluster, replication.limits);
+    TableView localTimeTable =
+        new ClockAdjustedTableView(context.runtime(), table, replication::leaderClockAheadMs);
+    clears = new LocalClearCommandExecutor(context, cluster, feeds, localTimeTable);
+    purges = new PurgeCoordinator(context, cluster, feeds);
+    snapshots = new ReplicatedStateBackupAndRestore(context, cluster, replication.limits());
     diffs =
         new TableDiffs(
             context.runtime(),
             context.raft(),
             table,
             context.name(),
-            mark -> cluster.proposer.propose(mark, timeout));
+            mark -> cluster.proposer().propose(mark, timeout));
     histories = new Histories(context.raft(), new LocalProxyKeyAliases(feeds));
+    warnings.add(Section.COMMANDS, snapshots::unfinishedRestoreWarning);
+    warnings.add(Section.COMMANDS, clears::clearFailureWarning);
+  }
+
+  /** Registers the listeners that carry out clears and purges on this host. */
+  public void registerDeletions() {
+    table.onApplied(clears);
+    table.onApplied(purges);
+  }
+
+  /** A request that no service handles gets the response to an unknown comparison request. */
+  public void registerComparisons(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
+    table.onApplied(diffs.listener());
+    handlers.put(MemberRequest.COMPARE_REPLICAS, diffs);
+    handlers.put(
+        MemberRequest.CALL_SERVICE,
+        (from, request) ->
+            cluster.services().findHandler(request[0]).orElse(diffs).answer(from, request));
+  }
+
+  public void onCaughtUp() {
+    clears.forgetDeletedRecords();
+  }
+
+  public void onOpened(LocalFeed feed) {
+    clears.onOpened(feed);
+  }
+
+  public void tick() {
+    diffs.tick();
+  }
+
+  /** Operators share the writer with the automatic restore without a quorum. */
+  public LocalReplicaRestorer.ReplicaWriter writer() {
+    return writes;
+  }
+
+  public ReplicatedStateBackupAndRestore backups() {
+    return snapshots;
+  }
+
+  public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
+      throws LogUnavailableException, InterruptedException {
+    return purges.purge(filter, dryRun);
+  }
+
+  public long lastCompletedPurgeIndex() {
+    return purges.lastCompletedPurgeIndex();
+  }
+
+  public TableDiff diff(String first, String second, int maxRecords)
+      throws LogUnavailableException, InterruptedException {
+    return diffs.compare(first, second, maxRecords);
+  }
+
+  public LogHistory history(Predicate<SessionKey> filter, List<SessionKey> held, int maxChanges)
+      throws LogUnavailableException, InterruptedException {
+    return histories.read(filter, held, maxChanges);
   }
 
   /**
@@ -97,7 +179,7 @@ public final class OperatorCommands {
    * table; see {@code SyncNode.clear}.
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    if (!context.config().witness() && !startup.isCaughtUp()) {
+    if (!context.config().witness() && !cluster.replica().isCaughtUp()) {
       return CompletableFuture.failedFuture(
           new LogUnavailableException(
               "This member has not caught up with the cluster since it started. Retry shortly."));
@@ -137,10 +219,10 @@ public final class OperatorCommands {
   }
 
   private SortedSet<Feed> knownFarms() {
-    SortedSet<Feed> all = new TreeSet<>(replication.feeds.configuredFeeds());
-    all.addAll(context.table().startedFeeds());
-    all.addAll(context.table().stoppedFeeds());
-    context.table().counts().keySet().stream()
+    SortedSet<Feed> all = new TreeSet<>(feeds.configuredFeeds());
+    all.addAll(table.startedFeeds());
+    all.addAll(table.stoppedFeeds());
+    table.counts().keySet().stream()
         .filter(scope -> scope.kind().isProxy())
         .forEach(scope -> all.add(Feed.of(scope)));
     all.removeIf(feed -> !feed.kind().isProxy());
@@ -167,7 +249,7 @@ public final class OperatorCommands {
         .loop()
         .execute(
             () -> {
-              LeaderFeeds leading = replication.promotion.leaderFeedsOfCurrentTerm();
+              LeaderFeeds leading = replication.promotion().leaderFeedsOfCurrentTerm();
               if (leading == null) {
                 opened.completeExceptionally(
                     new LogUnavailableException(explainWhyImportIsRefused()));
@@ -212,5 +294,53 @@ public final class OperatorCommands {
     public SessionRecord record(SessionRecord record) {
       return hostRecords.here(record).orElse(record);
     }
+  }
+
+  public Optional<Endpoint> overrideEndpoint(Kind kind) {
+    for (LocalFeed local : feeds.allFeeds()) {
+      if (kind.isOverride() && local.feed().kind() == kind) {
+        return Optional.ofNullable(local.clusterAwareEndpoint());
+      }
+    }
+    return Optional.empty();
+  }
+
+  public void commitLocalOverrides() throws InterruptedException {
+    for (LocalFeed local : feeds.allFeeds()) {
+      ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
+      if (endpoint != null && local.feed().kind().isOverride()) {
+        try {
+          boolean unused = endpoint.queuePendingChanges();
+        } catch (IOException e) {
+          log.info(
+              "Cannot poll {}, so a command may miss its latest changes: {}",
+              local.feed(),
+              e.toString());
+        }
+      }
+    }
+  }
+
+  public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
+      throws LogUnavailableException, InterruptedException {
+    commitLocalOverrides();
+    cluster.proposer().awaitReadBarrier();
+    SortedMap<Scope, Integer> counts = new TreeMap<>();
+    List<Mutation> deletes = new ArrayList<>();
+    for (Scope scope : table.counts().keySet()) {
+      if (scope.kind().isOverride()) {
+        for (SessionRecord record : table.records(scope)) {
+          if (filter.test(record)) {
+            deletes.add(new Mutation.Delete(record.key()));
+            counts.merge(scope, 1, Integer::sum);
+          }
+        }
+      }
+    }
+    if (!dryRun && !deletes.isEmpty()) {
+      PurgeCoordinator.commitDeletes(cluster.proposer(), List.of(deletes));
+      log.info("An operator has reset these overrides to the configured values: {}.", counts);
+    }
+    return counts;
   }
 }

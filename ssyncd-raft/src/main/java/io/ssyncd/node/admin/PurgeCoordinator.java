@@ -5,7 +5,9 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.PurgeReport;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
@@ -21,6 +23,7 @@ import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
+import io.ssyncd.table.TableListener;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -29,8 +32,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,7 +45,7 @@ import org.slf4j.LoggerFactory;
  * docs/internals/design/replicated-state.md. Blocks the caller. Thread-safe; one purge runs at a
  * time on this member.
  */
-public final class PurgeCoordinator {
+final class PurgeCoordinator implements TableListener {
   private static final Logger log = LoggerFactory.getLogger(PurgeCoordinator.class);
 
   /** The purge fails if one of its log entries is not committed within this time. */
@@ -70,28 +76,20 @@ public final class PurgeCoordinator {
   private final ReplicatedLog raft;
   private final SessionTable table;
   private final ClusterMemberView members;
-  private final PostPurgeLogCompactor compactor;
   private final Proposer proposer;
   private final LocalFeedRegistry feeds;
   private final AtomicBoolean busy = new AtomicBoolean();
+  private final AtomicLong compactedIndex = new AtomicLong();
 
-  /**
-   * @param compactor removes purged records from this member's Raft files, and reports its progress
-   */
-  public PurgeCoordinator(
-      MemberContext context,
-      Cluster cluster,
-      PostPurgeLogCompactor compactor,
-      LocalFeedRegistry feeds) {
+  PurgeCoordinator(MemberContext context, Cluster cluster, LocalFeedRegistry feeds) {
     this.runtime = context.runtime();
     this.feeds = feeds;
     this.self = context.name();
     this.audience = context.config().log().audience();
     this.raft = context.raft();
     this.table = context.table();
-    this.members = cluster.members;
-    this.compactor = compactor;
-    this.proposer = cluster.proposer;
+    this.members = cluster.members();
+    this.proposer = cluster.proposer();
   }
 
   public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
@@ -233,7 +231,7 @@ public final class PurgeCoordinator {
         boolean own = name.equals(self);
         long purged =
             own
-                ? compactor.lastCompletedPurgeIndex()
+                ? lastCompletedPurgeIndex()
                 : known.statusMessage() == null ? 0 : known.statusMessage().purgedIndex();
         (purged >= finalPurgeIndex
                 ? done
@@ -244,6 +242,47 @@ public final class PurgeCoordinator {
         return new PurgeReport(purgedRecordCounts, finalPurgeIndex, done, unfinished, unreachable);
       }
       runtime.sleep(Duration.ofMillis(POLL_INTERVAL_MS));
+    }
+  }
+
+  /**
+   * Returns the log index at which the most recent completed purge ended, or 0 if there is none. A
+   * purge counts as completed once its records have been erased from this member's disk.
+   */
+  public long lastCompletedPurgeIndex() {
+    return compactedIndex.get();
+  }
+
+  /**
+   * Removes purged records from this member's disk. When the last entry of a purge is applied, this
+   * method takes a snapshot, which deletes the older log segments and snapshot. A member that was
+   * down does so when it applies that entry, unless it receives a snapshot instead.
+   */
+  @Override
+  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (entry instanceof Entry.Purge purge && purge.last()) {
+      CompletableFuture<Void> taken;
+      try {
+        taken = raft.snapshot();
+      } catch (RuntimeException e) {
+        taken = CompletableFuture.failedFuture(e);
+      }
+      var unused = taken.whenComplete((ok, error) -> onPostPurgeSnapshotFinished(index, error));
+    }
+  }
+
+  private void onPostPurgeSnapshotFinished(long purgeIndex, @Nullable Throwable error) {
+    if (error == null) {
+      compactedIndex.accumulateAndGet(purgeIndex, Math::max);
+      log.info(
+          "The Raft log segments no longer contain the records that were purged up to entry {}.",
+          purgeIndex);
+    } else {
+      log.warn(
+          "The snapshot after the purge at entry {} failed. The Raft log segments may contain"
+              + " purged records until the log is next compacted. Repeat the purge. Cause: {}",
+          purgeIndex,
+          FailureCause.messageOf(FailureCause.unwrap(error)));
     }
   }
 }

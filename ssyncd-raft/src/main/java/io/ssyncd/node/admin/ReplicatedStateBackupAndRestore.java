@@ -84,9 +84,9 @@ public final class ReplicatedStateBackupAndRestore {
     this.config = context.config();
     this.limits = limits;
     this.table = context.table();
-    this.proposer = cluster.proposer;
+    this.proposer = cluster.proposer();
     this.raft = context.raft();
-    this.services = cluster.services.servicesByCode();
+    this.services = cluster.services().servicesByCode();
   }
 
   /**

@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * follower, the write continues through a leader change, because it changes only this host. The
  * report then mentions the leader change.
  */
-public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaWriter {
+final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaWriter {
   private static final Logger log = LoggerFactory.getLogger(WriteCommandExecutor.class);
 
   private final MemberRuntime runtime;
@@ -68,7 +68,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
    *     local replica to at least one proxy or kernel table. Called only if the command selected
    *     all records that a new leader would restore.
    */
-  public WriteCommandExecutor(
+  WriteCommandExecutor(
       MemberContext context,
       Cluster cluster,
       LongSupplier leaderClockAheadMs,
@@ -85,7 +85,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
     // Sinks keep the view after a write, so it must follow the switch to the replicated state.
     this.lastKnownView =
         ClockAdjustedTableView.ofLastKnown(
-            context.runtime(), cluster.lastKnown::current, leaderClockAheadMs);
+            context.runtime(), cluster.replica()::lastKnown, leaderClockAheadMs);
     this.feeds = feeds;
     this.leaderTerms = leaderTerms;
     this.onLastKnownWritten = onLastKnownWritten;
@@ -108,7 +108,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private CompletableFuture<WriteReport> submit(WriteRequest request, Runnable onFullRestore) {
     WriteCommandReportBuilder reportBuilder =
         new WriteCommandReportBuilder(
-            runtime, request, config.name(), raft, viewFor(request), cluster.freshness);
+            runtime, request, config.name(), raft, viewFor(request), cluster.replica().freshness());
     return tasks
         .submit(CancellableTask.of(() -> executeWriteRequest(reportBuilder, onFullRestore)))
         .result()
@@ -262,7 +262,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private boolean tryLoadLastKnownReplica(WriteCommandReportBuilder reportBuilder)
       throws InterruptedException {
     try {
-      if (cluster.lastKnown.loadIfNeeded()) {
+      if (cluster.replica().loadIfNeeded()) {
         // The log also says which farms an operator has started or stopped.
         runtime.await(feeds.reconcileEndpointsAsync());
       }
@@ -277,7 +277,7 @@ public final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaW
   private boolean awaitReadBarrier(WriteCommandReportBuilder reportBuilder)
       throws InterruptedException {
     try {
-      cluster.proposer.awaitReadBarrier();
+      cluster.proposer().awaitReadBarrier();
       return true;
     } catch (LogUnavailableException e) {
       reportBuilder.addError(

@@ -1,13 +1,16 @@
 package io.ssyncd.node.clock;
 
 import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.OptionalLong;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -51,9 +54,22 @@ public final class LeaderClockOffset {
   private static final long LOG_THRESHOLD_MS = 100;
   private static final Logger log = LoggerFactory.getLogger(LeaderClockOffset.class);
 
+  /**
+   * The largest acceptable error of an offset that counts for cluster time. A less precise estimate
+   * is ignored, because it could shift Pound's session timestamps, which have a resolution of one
+   * second.
+   */
+  private static final Duration MAX_ERROR = Duration.ofMillis(500);
+
   private final HostClock clock;
-  private final PeerClocks peers;
   private final Runnable onChange;
+
+  /**
+   * Each other member's wall-clock time minus this host's monotonic time. The monotonic clock is
+   * the reference, so that a step of this host's wall clock does not affect the values.
+   */
+  private final Map<String, Long> peersAheadOfMonotonicMs = new HashMap<>();
+
   private volatile long aheadMs;
 
   /** The leader whose clock timestamped the records; null if unknown or if it is this member. */
@@ -71,13 +87,15 @@ public final class LeaderClockOffset {
   private long lastLoggedOffsetMs;
   private boolean leaderClockJumped;
 
+  private long previousOwnMs;
+
   /**
    * @param onChange called on the node thread when the estimated offset between the leader's clock
    *     and this host's clock changes
    */
   public LeaderClockOffset(HostClock clock, Runnable onChange) {
     this.clock = clock;
-    this.peers = new PeerClocks(clock);
+    this.previousOwnMs = clock.millis() - clock.steadyMillis();
     this.onChange = onChange;
   }
 
@@ -103,8 +121,7 @@ public final class LeaderClockOffset {
    * other members. Call several times a second.
    */
   public void updateClockOffsetEstimates(List<ClusterMemberView.MemberInfo> members, String self) {
-    peers.updateClusterTime(
-        members.stream().map(ClusterMemberView.MemberInfo::member).toList(), self);
+    updateClusterTime(members.stream().map(ClusterMemberView.MemberInfo::member).toList(), self);
     OptionalLong ours = clock.aheadOfSteadyMillis();
     if (ours.isPresent()) {
       updateOffsetToLeaderClock(members, self, ours.getAsLong());
@@ -205,5 +222,38 @@ public final class LeaderClockOffset {
           error.toNanos() / 1e6);
     }
     onChange.run();
+  }
+
+  /**
+   * Passes the other members' clock offsets to the {@link HostClock}, which derives cluster time
+   * (the median of all members' clocks) from them. The last estimate for an unreachable member is
+   * kept, so that a member's failure does not change cluster time.
+   *
+   * @param members the members with their clock offsets. Fetch a new list for every call, because a
+   *     jump of this host's clock invalidates the offsets, and only the first call after a jump
+   *     detects it.
+   */
+  private void updateClusterTime(List<LogMember> members, String self) {
+    OptionalLong own = clock.aheadOfSteadyMillis();
+    if (own.isEmpty()) {
+      return;
+    }
+    long ownStepMs = own.getAsLong() - previousOwnMs;
+    previousOwnMs = own.getAsLong();
+    if (Math.abs(ownStepMs) > MAX_ERROR.toMillis()) {
+      // This host's wall clock was stepped. Skip this update, because the offsets may have been
+      // measured before the step.
+      return;
+    }
+    peersAheadOfMonotonicMs.keySet().retainAll(members.stream().map(LogMember::name).toList());
+    for (LogMember member : members) {
+      ClockOffset offset = member.clock();
+      if (!member.name().equals(self)
+          && offset != null
+          && offset.error().compareTo(MAX_ERROR) <= 0) {
+        peersAheadOfMonotonicMs.put(member.name(), offset.ahead().toMillis() + own.getAsLong());
+      }
+    }
+    clock.setPeerClockOffsets(peersAheadOfMonotonicMs.values());
   }
 }

@@ -1,41 +1,46 @@
 package io.ssyncd.node.cluster;
 
+import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.base.LastKnownReplica;
+import io.ssyncd.node.base.LocalReplica;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
-import io.ssyncd.node.base.ReplicaFreshness;
-import io.ssyncd.node.base.StartupBarrier;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.members.OutvotedFlag;
 import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.members.WarningRegistry;
+import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.table.SessionTable;
+import java.time.Duration;
 import java.util.Set;
+import java.util.function.BooleanSupplier;
 
-/** Wires the components that tell the other parts about the cluster and the local replica. */
+/**
+ * Tells the other parts about the cluster and the local replica. Thread-safe, unless a method says
+ * otherwise.
+ */
 public final class Cluster {
-  public final ClusterServiceRegistry services;
-  public final StartupBarrier startup;
-  public final LastKnownReplica lastKnown;
-  public final ReplicaFreshness freshness;
-  public final LocalVipMonitor vipMonitor;
-  public final ClusterMemberView members;
-  public final RollingUpgradeGate gate;
-  public final Proposer proposer;
-  public final OutvotedFlag outvoted;
-  public final ReplicaConsistencyChecker digests;
+  private final ClusterServiceRegistry services;
+  private final LocalVipMonitor vipMonitor;
+  private final ClusterMemberView members;
+  private final RollingUpgradeGate gate;
+  private final Proposer proposer;
+  private final ReplicaConsistencyChecker digests;
+  private final LocalReplica replica;
+  private final MemberContext context;
 
   /**
    * @param onVipMoved may be called on any thread
    */
   public Cluster(
       MemberContext context,
+      WarningRegistry warnings,
       ClusterServiceRegistry services,
       VipWatch.HostNetworkState host,
       Runnable onVipMoved) {
@@ -45,9 +50,8 @@ public final class Cluster {
     SessionTable table = context.table();
     Set<Integer> serviceCodes = services.servicesByCode().keySet();
     this.services = services;
-    startup = new StartupBarrier(runtime, raft, context.loop());
-    lastKnown = new LastKnownReplica(raft, table, serviceCodes, startup::isCaughtUp);
-    freshness = new ReplicaFreshness(runtime, context.directory());
+    this.context = context;
+    replica = new LocalReplica(context, serviceCodes);
     vipMonitor =
         new LocalVipMonitor(runtime, config, host, context.threads().vipPoller(), onVipMoved);
     members =
@@ -59,9 +63,87 @@ public final class Cluster {
             config.clockLimit());
     gate = new RollingUpgradeGate(runtime, members, table, serviceCodes);
     proposer = new Proposer(runtime, raft, table, gate, context.loop(), context.tuning());
-    outvoted =
-        new OutvotedFlag(
-            config.log().directory(), context.threads().persistence(), services::setOutvoted);
-    digests = new ReplicaConsistencyChecker(context, proposer, members, outvoted);
+    digests = new ReplicaConsistencyChecker(context, proposer, members, services::setOutvoted);
+    warnings.addAll(Section.VIP, () -> members.keepalivedAgreement().warnings());
+    warnings.addAll(Section.VIP, () -> vipMonitor.warnings().toList());
+    warnings.add(Section.DAEMON, context.directory()::removedOrReplacedWarning);
+  }
+
+  public ClusterMemberView members() {
+    return members;
+  }
+
+  public LocalVipMonitor vipMonitor() {
+    return vipMonitor;
+  }
+
+  public LocalReplica replica() {
+    return replica;
+  }
+
+  public Proposer proposer() {
+    return proposer;
+  }
+
+  public RollingUpgradeGate gate() {
+    return gate;
+  }
+
+  public ClusterServiceRegistry services() {
+    return services;
+  }
+
+  public ReplicaConsistencyChecker digests() {
+    return digests;
+  }
+
+  public boolean holdsVip() {
+    return vipMonitor.vipWatch().holdsVip();
+  }
+
+  /** Returns false only if the VIP is known to be absent from this host. */
+  public boolean mayHoldVip() {
+    return vipMonitor.vipWatch().mayHoldVip();
+  }
+
+  /** Starts the services and locates the VIP. Call before the Raft log starts. */
+  public void start() {
+    services.start(
+        context.raft(), proposer, context.tuning().commandTimeout(), members, context.table());
+    vipMonitor.start();
+  }
+
+  public void startWatchingVip(BooleanSupplier isActiveActive) {
+    MemberContext.Loops threads = context.threads();
+    threads.vipPoller().scheduleRepeating(context.tuning().vipPollInterval(), vipMonitor::poll);
+    vipMonitor.startCheckingKeepalived(
+        threads.keepalivedChecker(), members::keepalivedAgreement, isActiveActive);
+  }
+
+  public void startSavingFreshness() {
+    Duration interval = context.tuning().vipPollInterval().multipliedBy(2);
+    NodeLoop diskThread = context.threads().persistence();
+    diskThread.scheduleRepeating(interval, replica.freshness()::saveLastUpToDateTimeIfDue);
+  }
+
+  public void recordFreshness(LogStatus now) {
+    replica.freshness().markUpToDateIfCaughtUp(now, context.table().appliedIndex());
+  }
+
+  public void refreshMembers() {
+    members.trackCommitIndexAndLeader(context.raft().status());
+  }
+
+  /** Call on the node thread. */
+  public void checkConsistency(boolean leads) {
+    digests.tick(leads, context.raft().status().quorum());
+  }
+
+  public void stopProposing() {
+    proposer.close();
+  }
+
+  public void stopWatchingVip() {
+    vipMonitor.close();
   }
 }

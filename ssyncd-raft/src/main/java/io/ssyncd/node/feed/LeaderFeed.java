@@ -39,6 +39,11 @@ public final class LeaderFeed {
    */
   private static final int MISMATCH_RETRIES = 1;
 
+  /** The restart backoff is reset after the proxy has run this long without a restart. */
+  private static final Duration STABLE_PROXY_UPTIME = Duration.ofMinutes(1);
+
+  private static final Duration MAX_RESTART_DELAY = Duration.ofSeconds(10);
+
   private final MemberRuntime runtime;
   private final LocalFeed local;
   private final LeaderTerm leaderTerm;
@@ -50,8 +55,9 @@ public final class LeaderFeed {
   private final TableView localTimeTable;
   private final Runnable onPhaseChange;
   private final Backoff retry;
-  private final ProxyRestartBackoff restartBackoff;
   private final ForwardedRecordWriter merged;
+
+  private final Backoff restartBackoff;
 
   private PromotionPhase phase = PromotionPhase.WAITING;
   private boolean writeAttempted;
@@ -62,6 +68,8 @@ public final class LeaderFeed {
 
   /** Whether the sink requested a write while {@link #write} was running. */
   private boolean writeRequested;
+
+  private @Nullable Long lastRestartNanos;
 
   /**
    * A new leader's progress with one farm or record kind. The leader first restores the replicated
@@ -115,7 +123,7 @@ public final class LeaderFeed {
     this.localTimeTable = rebase.replicatedStateInLocalTime();
     this.onPhaseChange = onPhaseChange;
     this.retry = new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax());
-    this.restartBackoff = new ProxyRestartBackoff(tuning.sinkRetry());
+    this.restartBackoff = new Backoff(tuning.sinkRetry(), MAX_RESTART_DELAY);
     this.intake =
         new FeedIntake(
             local.feed().toString(),
@@ -352,7 +360,7 @@ public final class LeaderFeed {
     local.stopIngest();
     local.backlog().markAllRecordsUnwritten();
     phase = PromotionPhase.RETRYING;
-    Duration pause = restartBackoff.nextDelay(runtime.nanoTime());
+    Duration pause = delayAfterRestart(runtime.nanoTime());
     log.info(
         "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
             + " process.",
@@ -388,5 +396,21 @@ public final class LeaderFeed {
 
   long countUnrestoredRecords() {
     return local.health().countUnrestoredRecords();
+  }
+
+  /**
+   * Records a proxy restart and returns the delay before its sessions are restored. The first
+   * restart is handled immediately, because clients are waiting. Repeated restarts get an
+   * exponential backoff.
+   */
+  private Duration delayAfterRestart(long nowNanos) {
+    boolean wasStable =
+        lastRestartNanos == null || nowNanos - lastRestartNanos > STABLE_PROXY_UPTIME.toNanos();
+    lastRestartNanos = nowNanos;
+    if (wasStable) {
+      restartBackoff.reset();
+      return Duration.ZERO;
+    }
+    return restartBackoff.nextDelay();
   }
 }

@@ -5,29 +5,31 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.cluster.Cluster;
-import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.health.Health;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.replication.LeaderPromotion;
+import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.vip.VipWatch;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * thread calls {@link #refreshLocalFacts}. The other methods are thread-safe and never block, so
  * they also work while that thread is stalled.
  */
-public final class FactCollector {
+final class FactCollector {
 
   private final MemberRuntime runtime;
   private final PolicySettings settings;
@@ -46,7 +48,8 @@ public final class FactCollector {
   private final LocalFeedRegistry feeds;
   private final LocalReplicaRestorer restorer;
   private final TrackFileUpdater track;
-  private final Supplier<MemberReadiness> localReadiness;
+  private final Health health;
+  private final GracePeriod settling;
   private final long startNanos;
   private volatile Facts.Local local =
       new Facts.Local(
@@ -73,32 +76,27 @@ public final class FactCollector {
   private volatile CompletableFuture<Void> pollAfterStepDown =
       CompletableFuture.completedFuture(null);
 
-  private @Nullable Long ingestingSince;
   private @Nullable CompletableFuture<Void> initialChangesCommitted;
 
-  /**
-   * @param localReadiness this host's readiness, without cluster-wide problems
-   */
-  public FactCollector(
+  FactCollector(
       MemberContext context,
       Cluster cluster,
+      Replication replication,
+      Health health,
       PolicySettings settings,
-      LeaderPromotion leader,
-      LocalFeedRegistry feeds,
-      LocalReplicaRestorer restorer,
-      TrackFileUpdater track,
-      Supplier<MemberReadiness> localReadiness) {
+      LocalReplicaRestorer restorer) {
     this.runtime = context.runtime();
     this.startNanos = runtime.nanoTime();
     this.raft = context.raft();
     this.maintenanceMode = context.maintenanceMode();
     this.cluster = cluster;
     this.settings = settings;
-    this.leader = leader;
-    this.feeds = feeds;
+    this.leader = replication.promotion();
+    this.feeds = replication.feeds();
     this.restorer = restorer;
-    this.track = track;
-    this.localReadiness = localReadiness;
+    this.track = health.trackFile();
+    this.health = health;
+    this.settling = new GracePeriod(Duration.ofMillis(settings.settleTime()));
   }
 
   /** Returns the time on the policy's clock. */
@@ -132,7 +130,7 @@ public final class FactCollector {
     LeaderPromotion.Snapshot promotion = leader.snapshot();
     boolean leads = status.role() == Role.LEADER;
     if (ledAtLastRefresh && !leads) {
-      pollAfterStepDown = cluster.vipMonitor.pollNow();
+      pollAfterStepDown = cluster.vipMonitor().pollNow();
     }
     ledAtLastRefresh = leads;
     if (promotion.allRecordsRestored()) {
@@ -149,10 +147,10 @@ public final class FactCollector {
             restorer.hasWriteEnded(),
             feeds.describeRecordsThatFailedToRestore(),
             areInitialChangesCommitted(promotion.state()),
-            localReadiness.get(),
+            health.localReadiness(),
             hasRecords(),
-            cluster.startup.isCaughtUp(),
-            cluster.freshness.wasNeverUpToDate(),
+            cluster.replica().isCaughtUp(),
+            cluster.replica().freshness().wasNeverUpToDate(),
             maintenanceMode.isEnabled(),
             stopping);
   }
@@ -164,21 +162,18 @@ public final class FactCollector {
 
   /** After a power failure, the records of a used data directory can be in its unread log only. */
   private boolean hasRecords() {
-    return !cluster.lastKnown.current().counts().isEmpty()
+    return !cluster.replica().lastKnown().counts().isEmpty()
         || (raft.replicaState() == ReplicaState.INCOMPLETE
-            && !cluster.freshness.wasNeverUpToDate());
+            && !cluster.replica().freshness().wasNeverUpToDate());
   }
 
   /** The proxies and the kernel get the settle time to report the records that they hold. */
   private boolean areInitialChangesCommitted(NodeState stage) {
-    LeaderFeeds leading = leader.leaderFeedsOfCurrentTerm();
-    if (stage != NodeState.INGESTING || leading == null) {
-      ingestingSince = null;
+    boolean ingests = stage == NodeState.INGESTING && leader.leaderFeedsOfCurrentTerm() != null;
+    if (!settling.update(ingests, runtime.nanoTime())) {
       initialChangesCommitted = null;
-    } else if (ingestingSince == null) {
-      ingestingSince = now();
-    } else if (initialChangesCommitted == null && now() - ingestingSince >= settings.settleTime()) {
-      initialChangesCommitted = leading.whenPendingChangesCommitted();
+    } else if (initialChangesCommitted == null) {
+      initialChangesCommitted = leader.whenPendingChangesCommitted();
     }
     return initialChangesCommitted != null && initialChangesCommitted.isDone();
   }
@@ -192,7 +187,7 @@ public final class FactCollector {
    * to share a finding with which this leader still serves, because a handover would gain nothing.
    */
   private MemberReadiness readinessAsSuccessor(MemberInfo peer) {
-    Readiness finding = cluster.vipMonitor.readinessOfKeepalivedConfig();
+    Readiness finding = cluster.vipMonitor().readinessOfKeepalivedConfig();
     MemberStatusMessage message = peer.statusMessage();
     MemberReadiness reported = peer.readiness();
     if (finding.impact() != Readiness.Impact.STATE_LOST
@@ -209,7 +204,7 @@ public final class FactCollector {
   /** Returns facts in which a member that applies the log late counts as catching up. */
   Facts collectForPlannedHandover() {
     return collect(
-        Facts.Transfer.SUCCEEDED, false, cluster.members::readinessIncludingReplicationLag);
+        Facts.Transfer.SUCCEEDED, false, cluster.members()::readinessIncludingReplicationLag);
   }
 
   private Facts collect(
@@ -218,10 +213,10 @@ public final class FactCollector {
     boolean leads = status.role() == Role.LEADER;
     // This must be read before the location, because the poll runs on another thread.
     boolean vipOutdated = !pollAfterStepDown.isDone();
-    LocalVipMonitor monitor = cluster.vipMonitor;
+    LocalVipMonitor monitor = cluster.vipMonitor();
     VipWatch vip = monitor.vipWatch();
     List<Facts.Peer> peers =
-        cluster.members.listMembers().stream()
+        cluster.members().listMembers().stream()
             .filter(known -> !known.name().equals(settings.self()))
             .map(known -> describe(known, readiness.apply(known)))
             .toList();
@@ -263,9 +258,9 @@ public final class FactCollector {
         known.holdsVip(),
         message != null && message.servedWithoutQuorum(),
         message != null && message.hasRecords(),
-        cluster.members.wasRecentlyLeader(known.name()),
-        message != null && cluster.members.isLaggingBehindLog(message),
-        cluster.services.totalReplicationLagOf(known.name()),
+        cluster.members().wasRecentlyLeader(known.name()),
+        message != null && cluster.members().isLaggingBehindLog(message),
+        cluster.services().totalReplicationLagOf(known.name()),
         message == null ? 0 : message.appliedIndex());
   }
 }

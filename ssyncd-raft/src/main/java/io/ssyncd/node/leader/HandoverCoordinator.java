@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  * Starts one {@link HandoverRun} at a time on the leader, and lets the requesting member poll it.
  * If the leader runs a release before 1.2.0, the requesting member runs it instead.
  */
-public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseable {
+final class HandoverCoordinator implements VerifiedHandovers, AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(100);
   private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(1);
   private static final Duration MAX_SILENCE = Duration.ofSeconds(10);
@@ -62,7 +62,7 @@ public final class HandoverCoordinator implements VerifiedHandovers, AutoCloseab
   private MemberRuntime.@Nullable Worker thread;
   private boolean closed;
 
-  public HandoverCoordinator(
+  HandoverCoordinator(
       MemberRuntime runtime,
       PlannedHandovers handovers,
       HandoverTrials trials,

@@ -3,7 +3,6 @@ package io.ssyncd.node.leader;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
-import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.replication.LeaderPromotion;
@@ -22,7 +21,7 @@ import org.slf4j.LoggerFactory;
  * Makes the leader commit the changes that its endpoints find only by polling, before a planned
  * handover; see {@link ClusterAwareEndpoint#queuePendingChanges}. Thread-safe.
  */
-public final class HandoverPreparation {
+final class HandoverPreparation {
   /** Stays below the 10 s timeout of {@code ssyncdctl switch}. */
   private static final Duration TIMEOUT = Duration.ofSeconds(6);
 
@@ -35,8 +34,7 @@ public final class HandoverPreparation {
   private final NodeLoop loop;
   private final LeaderPromotion promotion;
 
-  public HandoverPreparation(
-      MemberContext context, LocalFeedRegistry feeds, LeaderPromotion promotion) {
+  HandoverPreparation(MemberContext context, LocalFeedRegistry feeds, LeaderPromotion promotion) {
     this.runtime = context.runtime();
     this.self = context.name();
     this.raft = context.raft();
@@ -97,14 +95,7 @@ public final class HandoverPreparation {
 
   private CompletableFuture<Void> whenQueuedChangesCommitted() {
     return CompletableFuture.completedFuture(promotion)
-        .thenComposeAsync(
-            current -> {
-              LeaderFeeds leading = current.leaderFeedsOfCurrentTerm();
-              return leading == null
-                  ? CompletableFuture.completedFuture(null)
-                  : leading.whenPendingChangesCommitted();
-            },
-            loop);
+        .thenComposeAsync(LeaderPromotion::whenPendingChangesCommitted, loop);
   }
 
   private CompletableFuture<Void> withTimeout(CompletableFuture<?> preparation) {

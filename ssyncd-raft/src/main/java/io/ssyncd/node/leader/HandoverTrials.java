@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
  *
  * @param onReadinessChanged may be called on any thread
  */
-public record HandoverTrials(
+record HandoverTrials(
     MemberRuntime runtime,
     NodeConfig config,
     ReplicatedLog raft,

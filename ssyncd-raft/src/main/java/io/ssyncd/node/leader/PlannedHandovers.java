@@ -23,7 +23,7 @@ import org.slf4j.LoggerFactory;
  * Carries out the leadership transfers that an operator requests (Ongaro's dissertation, section
  * 3.10). Thread-safe.
  */
-public record PlannedHandovers(
+record PlannedHandovers(
     MemberRuntime runtime,
     NodeConfig config,
     PolicySettings settings,
@@ -31,7 +31,7 @@ public record PlannedHandovers(
     ReplicatedLog raft,
     ClusterServiceRegistry services,
     FactCollector collector,
-    LeadershipController controller,
+    Leadership leadership,
     HandoverPreparation preparation) {
 
   /**
@@ -54,7 +54,7 @@ public record PlannedHandovers(
    */
   public LeadershipTransferDecision check(
       @Nullable String member, boolean hasClientTraffic, boolean retry) {
-    Facts.Peer best = member == null ? controller.bestSuccessor() : null;
+    Facts.Peer best = member == null ? leadership.bestSuccessor() : null;
     return PlannedHandoverCheck.check(
         settings,
         collector.collectForPlannedHandover(),
@@ -84,7 +84,7 @@ public record PlannedHandovers(
         && PlannedHandoverCheck.wouldBeUndone(
             settings,
             collector.collectForPlannedHandover(),
-            controller.lastDecision().unreplicated(),
+            leadership.lastDecision().unreplicated(),
             member)) {
       var unused = loop.schedule(POLL, () -> completeWhenTransferWouldLast(member, done));
     } else {
@@ -95,7 +95,7 @@ public record PlannedHandovers(
   private CompletableFuture<Void> transferNow(@Nullable String member) {
     Facts facts = collector.collectForPlannedHandover();
     if (member == null) {
-      Facts.Peer best = controller.bestSuccessor();
+      Facts.Peer best = leadership.bestSuccessor();
       if (best == null) {
         return refuse("no other member that could become leader is reachable");
       }

@@ -8,9 +8,9 @@ import io.ssyncd.node.admin.OperatorCommands;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.cluster.Cluster;
-import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.health.Health;
 import io.ssyncd.node.leader.Leadership;
+import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
@@ -20,7 +20,10 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.table.SessionTable;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.EnumMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -32,18 +35,17 @@ import org.slf4j.LoggerFactory;
  * Events travel the other way, through the dispatcher.
  */
 public final class NodeComponents {
-  private static final Duration FEED_REOPEN_INTERVAL = Duration.ofSeconds(30);
 
   private static final Logger log = LoggerFactory.getLogger("io.ssyncd.node.SyncNode");
 
-  public final MemberContext context;
-  public final NodeEventDispatcher dispatcher;
-  public final Cluster cluster;
-  public final Replication replication;
-  public final Health health;
-  public final OperatorCommands commands;
-  public final Leadership leadership;
-  public final Reporting reporting;
+  final MemberContext context;
+  final NodeEventDispatcher dispatcher;
+  final Cluster cluster;
+  final Replication replication;
+  final Health health;
+  final OperatorCommands commands;
+  final Leadership leadership;
+  final Reporting reporting;
 
   public NodeComponents(
       MemberContext context,
@@ -57,19 +59,57 @@ public final class NodeComponents {
     Runnable onChange = () -> loop.execute(events::onVipOrReadinessChanged);
     this.context = context;
     dispatcher = events;
-    cluster = new Cluster(context, services, host, onChange);
+    WarningRegistry warnings = new WarningRegistry(context.name());
+    cluster = new Cluster(context, warnings, services, host, onChange);
     replication =
-        new Replication(context, cluster, endpoints, events, events::onPromotionStateChanged);
-    health = new Health(context, cluster, replication, host);
+        new Replication(
+            context, warnings, cluster, endpoints, events, events::onPromotionStateChanged);
+    health = new Health(context, warnings, cluster, replication, host);
     commands =
         new OperatorCommands(
             context,
+            warnings,
             cluster,
             replication,
             () -> loop.execute(events::onRecordsRestoredWithoutQuorum));
-    leadership = new Leadership(context, cluster, replication, health, commands.writes, onChange);
+    leadership =
+        new Leadership(
+            context, warnings, cluster, replication, health, commands.writer(), onChange);
     reporting =
-        new Reporting(context, cluster, replication, health, commands, leadership, extensions);
+        new Reporting(
+            context, warnings, cluster, replication, health, commands, leadership, extensions);
+  }
+
+  public Cluster cluster() {
+    return cluster;
+  }
+
+  public Replication replication() {
+    return replication;
+  }
+
+  public Health health() {
+    return health;
+  }
+
+  public OperatorCommands commands() {
+    return commands;
+  }
+
+  public Leadership leadership() {
+    return leadership;
+  }
+
+  public Reporting reporting() {
+    return reporting;
+  }
+
+  public Duration timeSinceLastTick() {
+    return dispatcher.timeSinceLastTick();
+  }
+
+  public boolean isInMaintenanceMode() {
+    return context.maintenanceMode().isEnabled();
   }
 
   /**
@@ -79,35 +119,24 @@ public final class NodeComponents {
   public void startRaftLog() throws LogRefusedException {
     SessionTable table = context.table();
     ReplicatedLog raft = context.raft();
+    Map<MemberRequest, ReplicatedLog.Questions> handlers = new EnumMap<>(MemberRequest.class);
     table.onApplied(dispatcher);
-    table.onApplied(commands.clears);
-    table.onApplied(commands.purgeCompactor);
-    table.onApplied(replication.standbySync);
-    table.onApplied(replication.merge);
-    table.onApplied(replication.leaderTerms.proposalQueue());
-    table.onApplied(commands.diffs.listener());
-    raft.answer((from, request) -> handlerOf(request).answer(from, request));
-    cluster.services.start(
-        raft, cluster.proposer, context.tuning().commandTimeout(), cluster.members, table);
-    cluster.vipMonitor.start();
-    leadership.controller.tick();
-    health.track.start(context.tuning().trackFileInterval());
-    context.loop().execute(reporting.changes::notifyIfStateChanged);
+    commands.registerDeletions();
+    replication.register(handlers);
+    commands.registerComparisons(handlers);
+    health.register(handlers);
+    leadership.register(handlers);
+    if (handlers.size() != MemberRequest.values().length) {
+      throw new IllegalStateException("only these requests have a handler: " + handlers.keySet());
+    }
+    raft.answer(
+        (from, request) ->
+            Objects.requireNonNull(handlers.get(MemberRequest.of(request))).answer(from, request));
+    cluster.start();
+    leadership.tick();
+    health.startTrackFile();
+    context.loop().execute(reporting::notifyIfStateChanged);
     raft.start(table, dispatcher);
-  }
-
-  private ReplicatedLog.Questions handlerOf(byte[] request) {
-    return switch (MemberRequest.of(request)) {
-      case COMPARE_REPLICAS -> commands.diffs;
-      case RUN_HANDOVER -> leadership.verifiedHandovers::answer;
-      case TRY_SUCCESSOR -> leadership.trials::answer;
-      case RUN_PROBE -> health.probes::answer;
-      case PROPOSE_RECORDS -> replication.proposals::answer;
-      case PREPARE_HANDOVER -> leadership.preparation::answer;
-      case CALL_ENDPOINT -> replication.endpointRequests::answer;
-      case FORWARD_RECORDS -> replication.merge::answer;
-      case CALL_SERVICE -> cluster.services.findHandler(request[0]).orElse(commands.diffs);
-    };
   }
 
   /**
@@ -115,27 +144,15 @@ public final class NodeComponents {
    * after {@link #startRaftLog}.
    */
   public void openEndpointsAndStartPeriodicTasks() {
-    MemberContext.Loops threads = context.threads();
-    LocalFeedRegistry feeds = replication.feeds;
-    Duration vipPollInterval = context.tuning().vipPollInterval();
     // Applying the stored log can take seconds, which is not a stall of the node thread.
     dispatcher.recordProgress();
-    if (!context.config().witness()) {
-      threads.node().execute(feeds::reconcileEndpointsWithReplicationState);
-      cluster.startup.start(commands.clears::forgetDeletedRecords);
-      threads.node().scheduleRepeating(FEED_REOPEN_INTERVAL, feeds::retryFailedOpens);
-    }
+    replication.start(commands::onCaughtUp);
     dispatcher.startTicking();
-    threads.vipPoller().scheduleRepeating(vipPollInterval, cluster.vipMonitor::poll);
-    cluster.vipMonitor.startCheckingKeepalived(
-        threads.keepalivedChecker(), cluster.members::keepalivedAgreement, feeds::isActiveActive);
-    new NodeThreadWatchdog(this).start();
-    health.probeMonitor.applyConfiguration();
+    cluster.startWatchingVip(replication::isActiveActive);
+    dispatcher.startWatchdog();
+    health.startProbes();
     reporting.start();
-    threads
-        .persistence()
-        .scheduleRepeating(
-            vipPollInterval.multipliedBy(2), cluster.freshness::saveLastUpToDateTimeIfDue);
+    cluster.startSavingFreshness();
   }
 
   /**
@@ -146,24 +163,12 @@ public final class NodeComponents {
       NodeConfig next, List<EndpointFactory> endpointFactories, Predicate<Feed> shouldReopen) {
     endpointFactories.forEach(EndpointFactory::prepareToOpen);
     reporting.reconfigure(next);
-    replication.limits.reconfigure(next.limits());
+    replication.reconfigureLimits(next);
     health.reconfigure(next);
-    if (replication.feeds.allFeeds().stream()
-        .anyMatch(
-            local -> local.clusterAwareEndpoint() != null && shouldReopen.test(local.feed()))) {
-      // The new endpoint would restore what the old one has not found missing yet.
-      context.runtime().join(leadership.preparation.prepareThisMember());
-    }
+    leadership.prepareToReopen(shouldReopen);
     context
         .loop()
-        .execute(
-            () -> {
-              replication.standbySync.reconfigure(next.materialise());
-              if (!context.config().witness()) {
-                replication.feeds.applyReloadedConfiguration(
-                    next.feeds(), endpointFactories, shouldReopen);
-              }
-            });
+        .execute(() -> replication.reconfigureFeeds(next, endpointFactories, shouldReopen));
   }
 
   /**
@@ -176,7 +181,7 @@ public final class NodeComponents {
           "A witness serves no clients, so it has no maintenance mode.");
     }
     if (enabled) {
-      context.runtime().join(leadership.preparation.prepareThisMember());
+      leadership.commitPolledChanges();
     }
     context.maintenanceMode().setEnabled(enabled);
     log.info("{} is {} maintenance mode.", context.name(), enabled ? "now in" : "not in");

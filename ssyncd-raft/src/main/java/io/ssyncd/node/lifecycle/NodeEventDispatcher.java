@@ -10,11 +10,13 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.TableListener;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -33,16 +35,28 @@ import org.slf4j.LoggerFactory;
 public final class NodeEventDispatcher
     implements LogListener, TableListener, LocalFeedRegistry.FeedStartStopListener {
   private static final Logger log = LoggerFactory.getLogger(NodeEventDispatcher.class);
+  private static final Duration WATCHDOG_INTERVAL = Duration.ofMillis(250);
+
+  /**
+   * The node thread counts as stalled only after it has made no progress for at least this many
+   * election timeouts. An operator who sets a long election timeout expects long pauses.
+   */
+  private static final int STALL_ELECTION_TIMEOUTS = 3;
 
   private final MemberContext context;
   private final NodeComponents parts;
   private final Consumer<String> onHalted;
   private final AtomicBoolean reconcileScheduled = new AtomicBoolean();
+  private final long maxMissed;
+  private final AtomicInteger missed = new AtomicInteger();
   private volatile @Nullable AdaptiveTicker ticker;
   private long nextStatusRefreshNanos;
   private boolean leaseCheckScheduled;
   private boolean hadQuorumAtLastTick;
   private volatile long tickedNanos;
+
+  /** Only the watchdog thread accesses this field. */
+  private boolean stalled;
 
   NodeEventDispatcher(MemberContext context, NodeComponents parts, Consumer<String> onHalted) {
     this.context = context;
@@ -50,6 +64,11 @@ public final class NodeEventDispatcher
     this.onHalted = onHalted;
     this.nextStatusRefreshNanos = context.runtime().nanoTime();
     this.tickedNanos = nextStatusRefreshNanos;
+    Duration timeouts =
+        context.config().log().electionTimeout().multipliedBy(STALL_ELECTION_TIMEOUTS);
+    this.maxMissed =
+        Collections.max(List.of(context.tuning().minStallTime(), timeouts))
+            .dividedBy(WATCHDOG_INTERVAL);
   }
 
   void startTicking() {
@@ -81,31 +100,30 @@ public final class NodeEventDispatcher
     hadQuorumAtLastTick = now.quorum();
     scheduleLeaseCheckIfLeader();
     parts.leadership.renewLease(now);
-    parts.replication.promotion.tick(now, parts.cluster.vipMonitor.vipWatch().mayHoldVip());
-    parts.health.readiness.recompute();
-    parts.leadership.controller.tick();
+    parts.replication.advancePromotion(now);
+    parts.health.recompute();
+    parts.leadership.tick();
     parts.reporting.recordVipLocation(now);
     parts.replication.resyncIfNeeded();
     parts.leadership.restoreLocalReplicaIfNeeded(now);
-    parts.cluster.freshness.markUpToDateIfCaughtUp(now, context.table().appliedIndex());
+    parts.cluster.recordFreshness(now);
     parts.replication.exchangeRecordsWithLeader(now);
-    parts.reporting.changes.tick(now);
+    parts.reporting.notifyIfQuorumChanged(now);
     parts.reporting.updateLeaderChangeHistory(now);
   }
 
   private void refreshClusterViewAndPublishStatus() {
-    ClusterMemberView members = parts.cluster.members;
-    members.trackCommitIndexAndLeader(context.raft().status());
-    parts.replication.clockOffset.updateClockOffsetEstimates(members.listMembers(), context.name());
+    parts.cluster.refreshMembers();
+    parts.replication.updateClockOffsets();
     parts.reporting.logMembershipChanges();
-    boolean leads = parts.replication.promotion.isLeader();
+    boolean leads = parts.replication.isLeader();
     parts.replication.refreshFeeds(leads);
     // The preceding tick has just computed the readiness. An outdated report could make a faulty
     // leader hand over to this member, although this member has the same fault.
-    parts.reporting.publisher.publish();
+    parts.reporting.publish();
     parts.reporting.logReadinessChanges();
-    parts.cluster.digests.tick(leads, context.raft().status().quorum());
-    parts.commands.diffs.tick();
+    parts.cluster.checkConsistency(leads);
+    parts.commands.tick();
   }
 
   @Override
@@ -116,7 +134,7 @@ public final class NodeEventDispatcher
         .execute(
             () -> {
               log.debug("This member's Raft role is {} in term {}.", role, term);
-              parts.replication.promotion.onRoleChanged(role, term);
+              parts.replication.onRoleChanged(role, term);
               leaveIdleState();
               tick();
             });
@@ -136,7 +154,7 @@ public final class NodeEventDispatcher
         .execute(
             () -> {
               log.error("The Raft log has halted, so this member no longer replicates: {}", reason);
-              parts.replication.promotion.onRoleChanged(Role.INACTIVE, 0);
+              parts.replication.onRoleChanged(Role.INACTIVE, 0);
             });
     onHalted.accept(reason);
   }
@@ -174,15 +192,12 @@ public final class NodeEventDispatcher
     reconcileScheduled.set(false);
     // A slow first commit can outlast a new leader's lease, which would abort its first write.
     parts.leadership.renewLease(context.raft().status());
-    parts.replication.promotion.continueOrRestartPromotion();
-    if (!context.config().witness()) {
-      parts.replication.feeds.reconcileEndpointsWithReplicationState();
-    }
+    parts.replication.reconcileWithReplicatedState();
   }
 
   @Override
   public void onOpened(LocalFeed feed) {
-    parts.commands.clears.onOpened(feed);
+    parts.commands.onOpened(feed);
     parts.replication.onOpened(feed);
   }
 
@@ -195,18 +210,18 @@ public final class NodeEventDispatcher
   void onVipOrReadinessChanged() {
     leaveIdleState();
     tick();
-    parts.reporting.publisher.publish();
+    parts.reporting.publish();
   }
 
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void onPromotionStateChanged() {
     leaveIdleState();
     parts.replication.rememberIfLeader();
-    parts.reporting.changes.notifyIfStateChanged();
+    parts.reporting.notifyIfStateChanged();
     parts.reporting.updateLeaderChangeHistory(context.raft().status());
-    parts.health.readiness.recompute();
-    parts.leadership.controller.tick();
-    parts.reporting.publisher.publish();
+    parts.health.recompute();
+    parts.leadership.tick();
+    parts.reporting.publish();
   }
 
   void onRecordsRestoredWithoutQuorum() {
@@ -218,7 +233,7 @@ public final class NodeEventDispatcher
    * leader is idle.
    */
   private void scheduleLeaseCheckIfLeader() {
-    if (!leaseCheckScheduled && parts.replication.promotion.isLeader()) {
+    if (!leaseCheckScheduled && parts.replication.isLeader()) {
       leaseCheckScheduled = true;
       Duration delay = context.config().log().electionTimeout().dividedBy(5);
       NodeLoop.Timer unused = context.loop().schedule(delay, this::checkLease);
@@ -238,9 +253,9 @@ public final class NodeEventDispatcher
   }
 
   private boolean isSettled() {
-    NodeState state = parts.replication.promotion.snapshot().state();
+    NodeState state = parts.replication.state();
     return (state == NodeState.FOLLOWER || state == NodeState.INGESTING)
-        && parts.health.readiness.reportedReadiness().resourcesWithProblems().isEmpty();
+        && parts.health.reportedReadiness().resourcesWithProblems().isEmpty();
   }
 
   private void leaveIdleState() {
@@ -260,5 +275,44 @@ public final class NodeEventDispatcher
    */
   public Duration timeSinceLastTick() {
     return Duration.ofNanos(context.runtime().nanoTime() - tickedNanos);
+  }
+
+  /**
+   * Detects that this member's main thread (the node thread) is stuck, and moves the VIP away.
+   *
+   * <p>A stuck node thread stops updating the heartbeat file that keepalived checks. The member
+   * would still remain the leader, because Raft runs on other threads. A separate watchdog thread
+   * therefore runs the leadership policy in its place.
+   *
+   * <p>The watchdog counts missed heartbeats instead of measuring time, so a pause of the whole
+   * process does not count as a stall. Raft's election timeout covers that case.
+   */
+  void startWatchdog() {
+    if (!context.config().witness()) {
+      context.loop().scheduleRepeating(WATCHDOG_INTERVAL, this::recordNodeThreadHeartbeat);
+      context.threads().vipPoller().scheduleRepeating(WATCHDOG_INTERVAL, this::checkForStall);
+    }
+  }
+
+  private void recordNodeThreadHeartbeat() {
+    missed.set(0);
+    parts.health.beat();
+  }
+
+  private void checkForStall() {
+    boolean before = stalled;
+    stalled = missed.incrementAndGet() > maxMissed;
+    if (stalled && !before) {
+      log.error(
+          "This member's main loop has made no progress for {} ms, so the member is not ready."
+              + " Restart it if it does not recover.",
+          WATCHDOG_INTERVAL.toMillis() * maxMissed);
+    } else if (before && !stalled) {
+      log.info("This member's main loop is running again.");
+    }
+    if (stalled) {
+      parts.reporting.publishStalledStatus();
+      parts.leadership.tickWhileStalled();
+    }
   }
 }

@@ -3,11 +3,9 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.feed.LeaderFeeds;
-import io.ssyncd.node.leader.LeadershipController;
+import io.ssyncd.node.leader.Leadership;
 import io.ssyncd.node.policy.LeadershipPolicy;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.node.vip.TrackFile;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
@@ -15,6 +13,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,7 +43,7 @@ public final class NodeShutdown {
   public NodeShutdown(NodeComponents parts) {
     this.parts = parts;
     this.context = parts.context;
-    this.failuresBeforeShutdown = parts.leadership.controller.failedTransferCount();
+    this.failuresBeforeShutdown = parts.leadership.failedTransferCount();
   }
 
   /** Blocks until the member has stopped. */
@@ -60,41 +59,31 @@ public final class NodeShutdown {
    * acting as the leader.
    */
   private void commitPendingChangesAndStopLeading() {
-    parts.leadership.verifiedHandovers.close();
+    parts.leadership.stopHandovers();
     // The handover itself interrupts the quorum, so this must be read first.
     hadQuorum = context.raft().status().quorum();
-    if (parts.leadership.controller.bestSuccessor() != null
+    if (parts.leadership.bestSuccessor() != null
         || (hadQuorum && context.raft().status().role() != Role.LEADER)) {
-      context.runtime().join(parts.leadership.preparation.prepareThisMember());
+      parts.leadership.commitPolledChanges();
     }
-    CompletableFuture<Void> committed = new CompletableFuture<>();
-    NodeLoop loop = context.loop();
-    loop.execute(
-        () -> {
-          parts.leadership.onShutdown();
-          parts.replication.promotion.stopIngest();
-          LeaderFeeds leading = parts.replication.promotion.leaderFeedsOfCurrentTerm();
-          if (leading == null) {
-            committed.complete(null);
-          } else {
-            var unused =
-                leading
-                    .whenPendingChangesCommitted()
-                    .whenComplete((d, e) -> committed.complete(null));
-          }
-        });
+    CompletableFuture<Void> committed =
+        onNodeThread(
+            () -> {
+              parts.leadership.onShutdown();
+              return parts.replication.stopIngest();
+            });
     if (!awaitSuccessWithin(committed, STEP_TIMEOUT)) {
       log.warn(
           "Shutting down before all local changes were confirmed as committed. The latest changes"
               + " may not be replicated.");
     }
-    CompletableFuture<Void> ended = new CompletableFuture<>();
-    loop.execute(
-        () -> {
-          parts.replication.promotion.close();
-          parts.leadership.controller.tick();
-          ended.complete(null);
-        });
+    CompletableFuture<Void> ended =
+        onNodeThread(
+            () -> {
+              parts.replication.stopLeading();
+              parts.leadership.tick();
+              return CompletableFuture.completedFuture(null);
+            });
     boolean unused = awaitSuccessWithin(ended, STEP_TIMEOUT);
   }
 
@@ -104,11 +93,11 @@ public final class NodeShutdown {
    * to any member.
    */
   private void handOverVip() {
-    LeadershipController leadership = parts.leadership.controller;
+    Leadership leadership = parts.leadership;
     NodeConfig.Promotion promotion = context.config().promotion();
     if (!promotion.drawsAddress()
         || !hadQuorum
-        || !mayRetainVip()
+        || !leadership.mayRetainVip()
         || leadership.bestSuccessor() == null) {
       return;
     }
@@ -121,13 +110,14 @@ public final class NodeShutdown {
             List.of(
                 MAX_HANDOVER_WAIT,
                 promotion.deadline().plusMillis(LeadershipPolicy.PREEMPTION_TIME)));
-    boolean ended = awaitCondition(() -> !mayRetainVip() || failed.getAsBoolean(), timeout);
-    if (!ended || mayRetainVip()) {
+    boolean ended =
+        awaitCondition(() -> !leadership.mayRetainVip() || failed.getAsBoolean(), timeout);
+    if (!ended || leadership.mayRetainVip()) {
       log.warn(
           "No other member has taken the VIP yet. This member stops anyway{}.",
-          parts.health.track.isGuarded() ? ", and keepalived keeps the VIP on this host" : "");
+          leadership.isGuarded() ? ", and keepalived keeps the VIP on this host" : "");
     } else if (!awaitCondition(
-        () -> parts.replication.merge.queues().stream().allMatch(q -> q.depth() == 0),
+        () -> parts.replication.forwardingQueues().stream().allMatch(q -> q.depth() == 0),
         STEP_TIMEOUT)) {
       log.warn("Some sessions that were created during the handover have not reached the leader.");
     }
@@ -149,67 +139,31 @@ public final class NodeShutdown {
     return awaitSuccessWithin(met, timeout);
   }
 
-  private boolean mayRetainVip() {
-    return parts.health.track.value() >= TrackFile.DEGRADED
-        && parts.cluster.vipMonitor.vipWatch().mayHoldVip();
-  }
-
   private boolean isLeader() {
     return context.raft().status().role() == Role.LEADER;
   }
 
   /** Closes all components except the Raft log. */
   public void closeComponents() {
-    parts.cluster.proposer.close();
+    parts.cluster.stopProposing();
     parts.commands.close();
     parts.health.stopProbes();
-    stopReplicatingFarmsAndKernelTables();
-    closeTrackFileAndHeartbeatFile();
+    if (!awaitSuccessWithin(onNodeThread(parts.replication::close), FEED_CLOSE_TIMEOUT)) {
+      log.warn("Replication of some records did not stop cleanly during shutdown.");
+    }
+    if (!awaitSuccessWithin(parts.health.closeTrackFile(), STEP_TIMEOUT)) {
+      log.warn(
+          "The track file could not be reset before shutdown, so keepalived may see an outdated"
+              + " value.");
+    }
     context.threads().close();
-    parts.cluster.vipMonitor.close();
+    parts.cluster.stopWatchingVip();
     if (!context.threads().persistence().awaitTermination(STEP_TIMEOUT)) {
       log.warn(
           "Releasing the data directory during shutdown although a write to it is still in"
               + " progress.");
     }
     context.directory().close();
-  }
-
-  private void stopReplicatingFarmsAndKernelTables() {
-    CompletableFuture<Void> closed = new CompletableFuture<>();
-    context
-        .loop()
-        .execute(
-            () -> {
-              parts.replication.promotion.close();
-              var unused =
-                  parts.replication.feeds.closeAll().whenComplete((d, e) -> closed.complete(null));
-            });
-    if (!awaitSuccessWithin(closed, FEED_CLOSE_TIMEOUT)) {
-      log.warn("Replication of some records did not stop cleanly during shutdown.");
-    }
-  }
-
-  /**
-   * Writes to keepalived's track file the VRRP priority adjustment that applies after ssyncd has
-   * exited, and removes the heartbeat file. Both run on the track file's writer thread, and the
-   * wait has a timeout because the disk may hang.
-   */
-  private void closeTrackFileAndHeartbeatFile() {
-    CompletableFuture<Void> fileReset = new CompletableFuture<>();
-    context
-        .threads()
-        .trackFileWriter()
-        .execute(
-            () -> {
-              parts.health.track.close();
-              fileReset.complete(null);
-            });
-    if (!awaitSuccessWithin(fileReset, STEP_TIMEOUT)) {
-      log.warn(
-          "The track file could not be reset before shutdown, so keepalived may see an outdated"
-              + " value.");
-    }
   }
 
   private boolean awaitSuccessWithin(CompletableFuture<Void> done, Duration timeout) {
@@ -222,5 +176,16 @@ public final class NodeShutdown {
     } catch (ExecutionException | TimeoutException e) {
       return false;
     }
+  }
+
+  /** Starts a step. The future completes normally once the step's own future is done. */
+  private CompletableFuture<Void> onNodeThread(Supplier<CompletableFuture<Void>> step) {
+    CompletableFuture<Void> ended = new CompletableFuture<>();
+    NodeLoop loop = context.loop();
+    loop.execute(
+        () -> {
+          var unused = step.get().whenComplete((done, error) -> ended.complete(null));
+        });
+    return ended;
   }
 }

@@ -3,7 +3,6 @@ package io.ssyncd.node.members;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.readiness.ReadinessChangeLogger;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.node.warning.VipWarning;
@@ -100,7 +99,7 @@ record MemberWarnings(
             (subject, its) ->
                 to.add(
                     ClusterWarning.NOT_READY.createWarning(
-                        ReadinessChangeLogger.describeProblem(member.name(), subject, its),
+                        WarningRegistry.describeProblem(member.name(), subject, its),
                         WarningField.MEMBER.withValue(member.name()),
                         WarningField.SUBJECT.withValue(subject),
                         WarningField.STATE.withValue(its.state().jsonName()),

@@ -7,6 +7,9 @@ import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.AtomicFile.FsyncMode;
+import io.ssyncd.log.file.OutvotedMarker;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MemberContext;
@@ -19,12 +22,17 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableMark;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.StringJoiner;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -53,25 +61,41 @@ public final class ReplicaConsistencyChecker {
   private final Duration interval;
   private final Audience audience;
   private final String self;
-  private final OutvotedFlag outvoted;
+
+  /** An empty file beside the Raft log keeps a restarted member from serving that state again. */
+  private final Path outvotedFile;
+
+  private final Executor diskThread;
+  private final Consumer<Boolean> onOutvotedChanged;
   private volatile DigestReport latestReport = DigestComparison.of(List.of(), 0);
   private long markedNanos;
   private long lastMarkIndex;
   private boolean proposing;
+  private volatile boolean outvoted;
 
+  /**
+   * @param onOutvotedChanged receives the stored value and each change
+   */
   public ReplicaConsistencyChecker(
-      MemberContext context, Proposer proposer, ClusterMemberView members, OutvotedFlag outvoted) {
+      MemberContext context,
+      Proposer proposer,
+      ClusterMemberView members,
+      Consumer<Boolean> onOutvotedChanged) {
     this.runtime = context.runtime();
     this.markedNanos = context.runtime().nanoTime();
     this.audience = context.config().log().audience();
     this.self = context.name();
-    this.outvoted = outvoted;
     this.proposer = proposer;
     this.table = context.table();
     this.members = members;
     this.loop = context.loop();
     this.tuning = context.tuning();
     this.interval = context.config().digestEvery();
+    this.diskThread = context.threads().persistence();
+    this.onOutvotedChanged = onOutvotedChanged;
+    this.outvotedFile = OutvotedMarker.in(context.config().log().directory());
+    this.outvoted = Files.exists(outvotedFile);
+    onOutvotedChanged.accept(outvoted);
   }
 
   /**
@@ -135,7 +159,7 @@ public final class ReplicaConsistencyChecker {
               + DigestComparison.describeDigestMismatch(report)
               + ".");
     }
-    if (outvoted.isSet()) {
+    if (outvoted) {
       text.add(describeOutvoted());
     }
     return text.length() == 0 ? null : ClusterWarning.DIGEST_DIFFERS.createWarning(text.toString());
@@ -171,7 +195,7 @@ public final class ReplicaConsistencyChecker {
         || (runtime.nanoTime() - markedNanos) / intervals < interval.toNanos()) {
       return;
     }
-    if (report.differs() || outvoted.isSet() || hasStateChangedSinceLastDigest()) {
+    if (report.differs() || outvoted || hasStateChangedSinceLastDigest()) {
       startComparison();
     } else if (!isLeader) {
       markedNanos = runtime.nanoTime();
@@ -184,9 +208,11 @@ public final class ReplicaConsistencyChecker {
             .filter(known -> known.member().voter())
             .map(ReplicaConsistencyChecker::reportOf)
             .toList();
-    boolean now = DigestComparison.isOutvoted(outvoted.isSet(), voters, appliedIndex, marks);
-    if (now != outvoted.isSet()) {
-      outvoted.set(now);
+    boolean now = DigestComparison.isOutvoted(outvoted, voters, appliedIndex, marks);
+    if (now != outvoted) {
+      diskThread.execute(() -> storeOutvoted(now));
+      onOutvotedChanged.accept(now);
+      outvoted = now;
       if (now) {
         log.error("{}", describeOutvoted());
       } else {
@@ -301,6 +327,30 @@ public final class ReplicaConsistencyChecker {
           loop.schedule(
               tuning.memberStatusInterval().dividedBy(4),
               () -> awaitDigestsFromAllMembers(index, deadlineNanos, done));
+    }
+  }
+
+  public boolean isOutvoted() {
+    return outvoted;
+  }
+
+  private void storeOutvoted(boolean value) {
+    try {
+      if (value) {
+        AtomicFile.replace(
+            outvotedFile,
+            outvotedFile.resolveSibling("outvoted.new"),
+            new byte[0],
+            FsyncMode.CONTENT_AND_DIRECTORY);
+      } else {
+        Files.deleteIfExists(outvotedFile);
+      }
+    } catch (IOException e) {
+      log.warn(
+          "Cannot update {}. After a restart, the previous result of the digest comparison applies"
+              + " until this member reaches a majority.",
+          outvotedFile,
+          e);
     }
   }
 }

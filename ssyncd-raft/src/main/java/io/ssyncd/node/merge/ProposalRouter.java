@@ -66,7 +66,8 @@ public final class ProposalRouter implements ProposalChannel {
     this.table = context.table();
     this.cluster = cluster;
     this.localTimeState =
-        ClockAdjustedTableView.ofLastKnown(context.runtime(), cluster.lastKnown::current, aheadMs);
+        ClockAdjustedTableView.ofLastKnown(
+            context.runtime(), cluster.replica()::lastKnown, aheadMs);
     this.aheadMs = aheadMs;
     this.feeds = feeds;
     this.queue = queue;
@@ -95,20 +96,20 @@ public final class ProposalRouter implements ProposalChannel {
 
   @Override
   public boolean isCaughtUp() {
-    return cluster.startup.isCaughtUp();
+    return cluster.replica().isCaughtUp();
   }
 
   @Override
   public boolean loadLastKnownState() throws InterruptedException {
     try {
-      if (cluster.lastKnown.loadIfNeeded()) {
+      if (cluster.replica().loadIfNeeded()) {
         // The log also says which farms an operator has started or stopped.
         var unused = feeds.reconcileEndpointsAsync();
       }
     } catch (IOException e) {
       log.debug("The Raft log cannot be read yet: {}", e.toString());
     }
-    return cluster.lastKnown.isComplete();
+    return cluster.replica().isComplete();
   }
 
   @Override

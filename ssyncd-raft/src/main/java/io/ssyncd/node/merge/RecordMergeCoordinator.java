@@ -94,9 +94,10 @@ public final class RecordMergeCoordinator implements TableListener {
     this.self = context.name();
     this.raft = context.raft();
     this.table =
-        ClockAdjustedTableView.ofLastKnown(context.runtime(), cluster.lastKnown::current, aheadMs);
+        ClockAdjustedTableView.ofLastKnown(
+            context.runtime(), cluster.replica()::lastKnown, aheadMs);
     this.aheadMs = aheadMs;
-    this.readsLabels = () -> cluster.gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
+    this.readsLabels = () -> cluster.gate().mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
     this.cluster = cluster;
     this.leading = leading;
     this.threads = context.threads();
@@ -117,7 +118,7 @@ public final class RecordMergeCoordinator implements TableListener {
               this::scheduleForwarding);
       forwarders.put(local.feed(), forwarder);
       local.changeForwardingSwitch().setForwardingQueue(forwarder);
-      local.changeForwardingSwitch().tick(cluster.vipMonitor.vipWatch());
+      local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
     }
   }
 
@@ -134,12 +135,12 @@ public final class RecordMergeCoordinator implements TableListener {
    * several times a second, and when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
-    if (cluster.vipMonitor.vipWatch().mayHoldVip()) {
+    if (cluster.mayHoldVip()) {
       vipSeenNanos = runtime.nanoTime();
     }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
-        local.changeForwardingSwitch().tick(cluster.vipMonitor.vipWatch());
+        local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
       }
     }
   }
@@ -154,7 +155,7 @@ public final class RecordMergeCoordinator implements TableListener {
     sendScheduled.set(false);
     Duration vipGone = timeSinceThisHostHeldVip();
     // Until its replica has caught up, this member cannot tell which records are provisional.
-    String leader = cluster.startup.isCaughtUp() ? raft.status().leader() : null;
+    String leader = cluster.replica().isCaughtUp() ? raft.status().leader() : null;
     boolean waiting = false;
     for (RecordForwarder forwarder : forwarders.values()) {
       waiting |= forwarder.enqueueEligibleRecords(vipGone);
@@ -170,7 +171,7 @@ public final class RecordMergeCoordinator implements TableListener {
   }
 
   private Duration timeSinceThisHostHeldVip() {
-    if (cluster.vipMonitor.vipWatch().mayHoldVip()) {
+    if (cluster.mayHoldVip()) {
       return Duration.ZERO;
     }
     Long seen = vipSeenNanos;
@@ -219,7 +220,7 @@ public final class RecordMergeCoordinator implements TableListener {
    * the VIP has arrived.
    */
   private void onLocalRecordQueuedForForwarding() {
-    if (cluster.vipMonitor.vipWatch().mayHoldVip()) {
+    if (cluster.mayHoldVip()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
       threads.vipPoller().execute(this::pollVipAndScheduleForwarding);
@@ -236,7 +237,7 @@ public final class RecordMergeCoordinator implements TableListener {
                   vipPollScheduled.set(false);
                   scheduleForwarding();
                 });
-    cluster.vipMonitor.poll();
+    cluster.vipMonitor().poll();
     scheduleForwarding();
   }
 

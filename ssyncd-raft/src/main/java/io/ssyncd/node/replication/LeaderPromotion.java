@@ -9,9 +9,20 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.clock.ClockChangeTimestampConverter;
+import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.cluster.Cluster;
+import io.ssyncd.node.feed.LeaderFeed;
 import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.ingest.FeedIntake;
+import io.ssyncd.node.ingest.ForwardedRecordMerger;
+import io.ssyncd.node.ingest.IngestBatcher;
+import io.ssyncd.node.ingest.IngestCounters;
+import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.ingest.ProposalQueue;
+import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.SessionTable;
@@ -19,7 +30,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,14 +72,16 @@ public final class LeaderPromotion {
   private final MemberRuntime runtime;
   private final NodeConfig config;
   private final NodeLoop loop;
-  private final Proposer proposer;
   private final SessionTable table;
-  private final LeaderTermComponentFactory factory;
   private final Runnable onChange;
   private final Backoff restartBackoff;
-
-  /** True on a witness and in maintenance mode. */
-  private final BooleanSupplier mustNotLead;
+  private final Cluster cluster;
+  private final MemberContext context;
+  private final RecordLimiter limits;
+  private final LocalFeedRegistry localFeeds;
+  private final LeaderClockOffset clock;
+  private final ProposalQueue proposals;
+  private final IngestCounters ingested = new IngestCounters();
 
   private volatile @Nullable LeaderTerm leaderTerm;
   private @Nullable LeaderFeeds feeds;
@@ -104,20 +116,27 @@ public final class LeaderPromotion {
   /**
    * @param onChange called on the node thread when the state has changed
    */
-  public LeaderPromotion(
+  LeaderPromotion(
       MemberContext context,
       Cluster cluster,
-      LeaderTermComponentFactory factory,
+      RecordLimiter limits,
+      LocalFeedRegistry localFeeds,
+      LeaderClockOffset clock,
       Runnable onChange) {
     this.runtime = context.runtime();
     this.snapshot = new Snapshot(NodeState.FOLLOWER, context.runtime().now(), false, 0, false, 0);
     this.config = context.config();
     this.loop = context.loop();
-    this.proposer = cluster.proposer;
+    this.context = context;
+    this.cluster = cluster;
     this.table = context.table();
     this.onChange = onChange;
-    this.mustNotLead = context::mustNotServe;
-    this.factory = factory;
+    this.limits = limits;
+    this.localFeeds = localFeeds;
+    this.clock = clock;
+    this.proposals =
+        new ProposalQueue(
+            context.threads().ingest(), ClockAdjustedTableView.createForLeader(runtime, table));
     this.restartBackoff =
         new Backoff(context.tuning().sinkRetry(), context.tuning().sinkRetryMax());
   }
@@ -135,7 +154,14 @@ public final class LeaderPromotion {
     return feeds;
   }
 
-  public boolean isLeader() {
+  /** The future completes when the changes queued in this term, if any, are committed. */
+  public CompletableFuture<Void> whenPendingChangesCommitted() {
+    return feeds == null
+        ? CompletableFuture.completedFuture(null)
+        : feeds.whenPendingChangesCommitted();
+  }
+
+  boolean isLeader() {
     return leads;
   }
 
@@ -143,7 +169,7 @@ public final class LeaderPromotion {
    * Aborts the leader's writes immediately if its role or term has changed, without waiting for the
    * node thread. Thread-safe.
    */
-  public void abortWritesIfLeadershipEnded(Role role, long inTerm) {
+  void abortWritesIfLeadershipEnded(Role role, long inTerm) {
     LeaderTerm now = leaderTerm;
     if (now != null && (role != Role.LEADER || now.term() != inTerm)) {
       now.end();
@@ -154,7 +180,7 @@ public final class LeaderPromotion {
    * Handles a change of this member's Raft role or term. Starts the steps of a new leader if this
    * member has won an election, and ends them if it has lost leadership.
    */
-  public void onRoleChanged(Role role, long inTerm) {
+  void onRoleChanged(Role role, long inTerm) {
     boolean now = role == Role.LEADER;
     if (leaderTerm != null && (!now || inTerm != term)) {
       endTerm("its leadership of term " + term + " has ended");
@@ -179,7 +205,7 @@ public final class LeaderPromotion {
   }
 
   private void startPromotion() {
-    if (mustNotLead.getAsBoolean()) {
+    if (context.mustNotServe()) {
       log.info(
           "This member was elected in term {}, but is {}. It will hand leadership over.",
           term,
@@ -196,7 +222,8 @@ public final class LeaderPromotion {
     transitionTo(NodeState.ELECTED, "This member is taking over as leader for term " + term + ".");
     byte[] open = EntryCodec.encode(new Entry.Open(config.name(), now.firstEntryRequestId()));
     var unused =
-        proposer
+        cluster
+            .proposer()
             .proposeAndRetryWhile(
                 () -> isWaitingForFirstEntryOfTerm(now),
                 "The first log entry of term " + now.term(),
@@ -230,7 +257,7 @@ public final class LeaderPromotion {
    *
    * <p>Called whenever an OPEN entry, an operator command or a snapshot is applied.
    */
-  public void continueOrRestartPromotion() {
+  void continueOrRestartPromotion() {
     LeaderTerm now = leaderTerm;
     if (now == null || now.hasEnded()) {
       return;
@@ -274,7 +301,7 @@ public final class LeaderPromotion {
     transitionTo(
         NodeState.CAUGHT_UP,
         "This member has applied the Raft log up to entry " + firstEntryIndex + ".");
-    feeds = factory.createLeaderFeeds(activeTerm, this);
+    feeds = createLeaderFeeds(activeTerm);
     transitionTo(
         NodeState.WRITING,
         config
@@ -299,7 +326,7 @@ public final class LeaderPromotion {
    *   <li>One of this leader's batches is missing from the log.
    * </ul>
    */
-  void abortPromotionAndRetryAfterBackoff(String why) {
+  private void abortPromotionAndRetryAfterBackoff(String why) {
     if (leaderTerm == null) {
       return;
     }
@@ -325,7 +352,7 @@ public final class LeaderPromotion {
    * Handles the rejection of a batch of this leader's changes. The leader can no longer replicate,
    * so it starts the promotion again as if newly elected.
    */
-  void onIngestFailed(LeaderTerm failedTerm, String why) {
+  private void onIngestFailed(LeaderTerm failedTerm, String why) {
     if (failedTerm == leaderTerm) {
       log.warn(
           "This leader can no longer replicate its changes (epoch {}), so it starts over as if"
@@ -379,13 +406,13 @@ public final class LeaderPromotion {
    * Permanently stops queuing local changes for replication, so that those already queued can be
    * committed before {@link #close}.
    */
-  public void stopIngest() {
+  void stopIngest() {
     shuttingDown = true;
     advancePromotion();
   }
 
   /** Ends the current leader term and prevents further promotions. */
-  public void close() {
+  void close() {
     shuttingDown = true;
     endTerm("this member is shutting down");
   }
@@ -396,8 +423,8 @@ public final class LeaderPromotion {
    *
    * @param vipMayBeOnThisHost false only if the VIP is known to be absent from this host
    */
-  public void tick(LogStatus status, boolean vipMayBeOnThisHost) {
-    if (leads && wasPromotionSkipped() && !mustNotLead.getAsBoolean() && !shuttingDown) {
+  void tick(LogStatus status, boolean vipMayBeOnThisHost) {
+    if (leads && wasPromotionSkipped() && !context.mustNotServe() && !shuttingDown) {
       // This member won the election while in maintenance mode and skipped the promotion.
       // Maintenance mode ended before another member took over, so start the promotion now.
       publishState(NodeState.FOLLOWER);
@@ -409,7 +436,7 @@ public final class LeaderPromotion {
   }
 
   /** Starts the writes that are due and performs any state transition whose conditions are met. */
-  public void advancePromotion() {
+  void advancePromotion() {
     LeaderFeeds sinks = feeds;
     LeaderTerm now = leaderTerm;
     if (sinks == null || now == null || now.hasEnded()) {
@@ -463,7 +490,7 @@ public final class LeaderPromotion {
   private boolean ensureReplicatedServicesAreReady(LeaderTerm activeTerm) {
     CompletableFuture<Void> begun = services;
     if (begun == null) {
-      begun = factory.startServices(activeTerm);
+      begun = cluster.services().notifyAllServicesOfPromotion(activeTerm);
       services = begun;
       var unused = begun.whenComplete((done, error) -> loop.execute(this::advancePromotion));
     }
@@ -519,5 +546,84 @@ public final class LeaderPromotion {
           to == NodeState.VERIFIED || to == NodeState.WRITING || to == NodeState.DRAINING;
       case DRAINING -> to == NodeState.FOLLOWER || to == NodeState.ELECTED;
     };
+  }
+
+  /** Returns the queue of active-active proposals, which serves all terms. */
+  ProposalQueue proposalQueue() {
+    return proposals;
+  }
+
+  /** Returns the ingest counters, accumulated over all terms. */
+  IngestCounters ingestCounters() {
+    return ingested;
+  }
+
+  /** Creates the sources and sinks without starting them. Call after the first entry is applied. */
+  private LeaderFeeds createLeaderFeeds(LeaderTerm activeTerm) {
+    localFeeds.reconcileEndpointsWithReplicationState();
+    IngestBatcher ingest =
+        new IngestBatcher(
+            runtime,
+            activeTerm,
+            context.name(),
+            cluster.proposer(),
+            limits,
+            cluster.gate(),
+            context.threads().ingest(),
+            context.tuning(),
+            context.config().commitInterval(),
+            ingested,
+            why -> loop.execute(() -> onIngestFailed(activeTerm, why)),
+            intake -> loop.execute(() -> resyncAfterQueueOverflow(intake)));
+    ingest.addProposalQueue(proposals);
+    FeedIntake rebaseIntake =
+        new FeedIntake(
+            "ages of records",
+            table,
+            FeedIntake.MAX_KEYS,
+            new IngestQueueCounters(runtime),
+            ingest::onChangesQueued,
+            () -> {},
+            ingest::clusterSupportsStablePoundServiceIds);
+    ingest.addQueue(rebaseIntake);
+    ClockChangeTimestampConverter rebase =
+        new ClockChangeTimestampConverter(
+            runtime,
+            table,
+            clock,
+            activeTerm,
+            rebaseIntake,
+            () -> ingest.whenDrained(rebaseIntake),
+            loop);
+    return new LeaderFeeds(
+        runtime,
+        context.config().promotion().write(),
+        context.config().promotion().deadline(),
+        ingest,
+        new ForwardedRecordMerger(
+            runtime,
+            table,
+            ClockAdjustedTableView.createForLeader(runtime, table),
+            localFeeds,
+            ingest),
+        loop,
+        local ->
+            new LeaderFeed(
+                runtime,
+                local,
+                activeTerm,
+                ingest,
+                loop,
+                context.tuning(),
+                table,
+                rebase,
+                this::advancePromotion),
+        localFeeds.allFeeds());
+  }
+
+  private void resyncAfterQueueOverflow(FeedIntake intake) {
+    if (feeds != null) {
+      feeds.resyncAfterQueueOverflow(intake);
+    }
   }
 }

@@ -1,10 +1,15 @@
 package io.ssyncd.node.replication;
 
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.cluster.Cluster;
@@ -15,37 +20,43 @@ import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.feed.StandbySyncScheduler;
+import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.members.WarningRegistry;
+import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.merge.ProposalRouter;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.table.TableView;
+import io.ssyncd.session.Feed;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Wires and drives replication. Call its methods on the node thread. */
+/**
+ * Moves records between this host and the Raft log. Call its methods on the node thread, unless
+ * they say otherwise or only return a value.
+ */
 public final class Replication implements LocalFeedRegistry.FeedStartStopListener {
-  public final RecordLimiter limits;
-  public final LocalFeedRegistry feeds;
-  public final LeaderClockOffset clockOffset;
+  private static final Duration FEED_REOPEN_INTERVAL = Duration.ofSeconds(30);
 
-  /** The replicated state, with its timestamps converted to this host's clock. */
-  public final TableView localTimeTable;
-
-  public final LeaderTermComponentFactory leaderTerms;
-  public final LeaderPromotion promotion;
-  public final StandbySyncScheduler standbySync;
-  public final RecordMergeCoordinator merge;
-  public final ProposalRouter proposals;
-  public final EndpointRequestRouter endpointRequests;
-  public final FollowerTrafficDetector followerTraffic;
+  private final RecordLimiter limits;
+  private final LocalFeedRegistry feeds;
+  private final LeaderClockOffset clockOffset;
+  private final LeaderPromotion promotion;
+  private final StandbySyncScheduler standbySync;
+  private final RecordMergeCoordinator merge;
+  private final ProposalRouter proposals;
+  private final EndpointRequestRouter endpointRequests;
+  private final FollowerTrafficDetector followerTraffic;
   private final MemberContext context;
   private final Cluster cluster;
   private String lastLeader = "";
@@ -56,6 +67,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
    */
   public Replication(
       MemberContext context,
+      WarningRegistry warnings,
       Cluster cluster,
       List<EndpointFactory> endpoints,
       LocalFeedRegistry.FeedStartStopListener feedListener,
@@ -69,7 +81,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
         new LocalFeedRegistry(
             runtime,
             config.witness() ? List.of() : config.feeds(),
-            cluster.lastKnown::current,
+            cluster.replica()::lastKnown,
             context.loop(),
             context.tuning().writeTimeout(),
             config.promotion().write(),
@@ -78,23 +90,135 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     // A new clock offset changes the timestamps that the records must have on this host.
     clockOffset = new LeaderClockOffset(runtime.hostClock(), this::compareAllRecordsAgain);
     LongSupplier aheadMs = clockOffset::leaderClockAheadOfLocalMs;
-    localTimeTable = new ClockAdjustedTableView(runtime, context.table(), aheadMs);
-    leaderTerms = new LeaderTermComponentFactory(context, cluster, limits, feeds, clockOffset);
-    promotion = new LeaderPromotion(context, cluster, leaderTerms, onPromotionStateChanged);
+    promotion =
+        new LeaderPromotion(context, cluster, limits, feeds, clockOffset, onPromotionStateChanged);
     standbySync =
         new StandbySyncScheduler(
             runtime,
             config,
-            localTimeTable,
+            new ClockAdjustedTableView(runtime, context.table(), aheadMs),
             feeds,
             context.loop(),
-            cluster.startup::isCaughtUp,
-            cluster.vipMonitor::vipWatch);
+            cluster.replica()::isCaughtUp,
+            cluster.vipMonitor()::vipWatch);
     merge =
         new RecordMergeCoordinator(context, cluster, aheadMs, promotion::leaderFeedsOfCurrentTerm);
-    proposals = new ProposalRouter(context, cluster, aheadMs, feeds, leaderTerms.proposalQueue());
+    proposals = new ProposalRouter(context, cluster, aheadMs, feeds, promotion.proposalQueue());
     endpointRequests = new EndpointRequestRouter(context, feeds);
     followerTraffic = new FollowerTrafficDetector(runtime);
+    warnings.addAll(Section.FEEDS, feeds::warnings);
+    warnings.add(Section.FEED_LIMIT, feeds::tooManyFeedsWarning);
+    warnings.add(Section.STANDBY, followerTraffic::warning);
+    warnings.add(Section.STANDBY, standbySync::syncLagWarning);
+  }
+
+  public LocalFeedRegistry feeds() {
+    return feeds;
+  }
+
+  public LeaderPromotion promotion() {
+    return promotion;
+  }
+
+  public RecordLimiter limits() {
+    return limits;
+  }
+
+  public NodeState state() {
+    return promotion.snapshot().state();
+  }
+
+  /** Call on the node thread. */
+  public boolean isLeader() {
+    return promotion.isLeader();
+  }
+
+  public boolean isActiveActive() {
+    return feeds.isActiveActive();
+  }
+
+  /** Returns how far the timestamps of replicated kernel records are ahead of this host's clock. */
+  public long leaderClockAheadMs() {
+    return clockOffset.leaderClockAheadOfLocalMs();
+  }
+
+  public FollowedSinks standbySyncStatus() {
+    return standbySync.standbySyncStatus();
+  }
+
+  public List<NodeStatus.QueueStatus> forwardingQueues() {
+    return merge.queues();
+  }
+
+  public IngestCounters ingestCounters() {
+    return promotion.ingestCounters();
+  }
+
+  /** Registers the listeners and request handlers. Call on any thread, before the log starts. */
+  public void register(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
+    context.table().onApplied(standbySync);
+    context.table().onApplied(merge);
+    context.table().onApplied(promotion.proposalQueue());
+    handlers.put(MemberRequest.PROPOSE_RECORDS, proposals::answer);
+    handlers.put(MemberRequest.CALL_ENDPOINT, endpointRequests::answer);
+    handlers.put(MemberRequest.FORWARD_RECORDS, merge::answer);
+  }
+
+  /** Opens the feeds and catches up with the log. Both this and the callback run on any thread. */
+  public void start(Runnable onCaughtUp) {
+    if (!context.config().witness()) {
+      context.loop().execute(feeds::reconcileEndpointsWithReplicationState);
+      cluster.replica().catchUp(onCaughtUp);
+      context.loop().scheduleRepeating(FEED_REOPEN_INTERVAL, feeds::retryFailedOpens);
+    }
+  }
+
+  /** Thread-safe. */
+  public void reconfigureLimits(NodeConfig next) {
+    limits.reconfigure(next.limits());
+  }
+
+  public void reconfigureFeeds(
+      NodeConfig next, List<EndpointFactory> endpoints, Predicate<Feed> shouldReopen) {
+    standbySync.reconfigure(next.materialise());
+    if (!context.config().witness()) {
+      feeds.applyReloadedConfiguration(next.feeds(), endpoints, shouldReopen);
+    }
+  }
+
+  public void onRoleChanged(Role role, long term) {
+    promotion.onRoleChanged(role, term);
+  }
+
+  public void advancePromotion(LogStatus now) {
+    promotion.tick(now, cluster.mayHoldVip());
+  }
+
+  public void reconcileWithReplicatedState() {
+    promotion.continueOrRestartPromotion();
+    if (!context.config().witness()) {
+      feeds.reconcileEndpointsWithReplicationState();
+    }
+  }
+
+  public void updateClockOffsets() {
+    clockOffset.updateClockOffsetEstimates(cluster.members().listMembers(), context.name());
+  }
+
+  /** Stops reading local changes. The future completes when the queued ones are committed. */
+  public CompletableFuture<Void> stopIngest() {
+    promotion.stopIngest();
+    return promotion.whenPendingChangesCommitted();
+  }
+
+  public void stopLeading() {
+    promotion.close();
+  }
+
+  /** The future completes when all feeds are closed. */
+  public CompletableFuture<Void> close() {
+    promotion.close();
+    return feeds.closeAll();
   }
 
   @Override
@@ -143,7 +267,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     if (leading != null) {
       leading.resyncIfBackBelowRecordLimit(limits);
     }
-    if (cluster.lastKnown.releaseIfObsolete()) {
+    if (cluster.replica().releaseIfObsolete()) {
       // The records that were written may have included uncommitted changes.
       compareAllRecordsAgain();
       feeds.reconcileEndpointsWithReplicationState();
@@ -195,7 +319,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
    */
   private void copyBackendStatesFromLeader() {
     SortedMap<String, Bytes> leaders =
-        cluster.members.backendStatesByFarm(context.raft().status().leader());
+        cluster.members().backendStatesByFarm(context.raft().status().leader());
     for (LocalFeed local : feeds.allFeeds()) {
       Bytes backendStates = leaders.get(local.feed().name());
       if (backendStates != null) {
@@ -211,7 +335,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
    */
   private void propagateLeaderConfigDigests() {
     String leader = context.raft().status().leader();
-    for (ClusterMemberView.MemberInfo known : cluster.members.listMembers()) {
+    for (ClusterMemberView.MemberInfo known : cluster.members().listMembers()) {
       MemberStatusMessage statusMessage = known.statusMessage();
       if (statusMessage != null && known.member().name().equals(leader)) {
         Map<String, String> digests =

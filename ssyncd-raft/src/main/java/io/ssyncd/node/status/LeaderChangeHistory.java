@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  * Keeps the last {@value #MAX_CHANGES} leader changes that this member has observed since the
  * daemon started. One thread updates the history; any thread may read it.
  */
-public final class LeaderChangeHistory {
+final class LeaderChangeHistory {
   static final int MAX_CHANGES = 32;
 
   private final MemberRuntime runtime;
@@ -40,7 +40,7 @@ public final class LeaderChangeHistory {
   /**
    * @param statusMaxAge the maximum age of a member's status message
    */
-  public LeaderChangeHistory(MemberRuntime runtime, Duration statusMaxAge) {
+  LeaderChangeHistory(MemberRuntime runtime, Duration statusMaxAge) {
     this.runtime = runtime;
     this.statusMaxAge = statusMaxAge;
   }

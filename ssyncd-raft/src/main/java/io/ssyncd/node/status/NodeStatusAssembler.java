@@ -9,26 +9,25 @@ import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
-import io.ssyncd.node.health.ReadinessMonitor;
+import io.ssyncd.node.health.Health;
 import io.ssyncd.node.ingest.CapacityLimit;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestQueueCounters;
-import io.ssyncd.node.ingest.RecordLimiter;
-import io.ssyncd.node.leader.LeadershipController;
+import io.ssyncd.node.leader.Leadership;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.FaultReport;
-import io.ssyncd.node.members.ReplicaConsistencyChecker;
-import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.replication.LeaderPromotion;
+import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.runtime.MemberRuntime;
-import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.VipFlapDetector;
 import io.ssyncd.node.warning.ClusterWarning;
@@ -45,71 +44,60 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles a {@link NodeStatus} from the member's components. Thread-safe; never blocks. */
-public final class NodeStatusAssembler {
+final class NodeStatusAssembler {
   private final MemberRuntime runtime;
   private final NodeConfig config;
   private final ReplicatedLog raft;
   private final SessionTable table;
-  private final LeaderPromotion promotion;
   private final LocalFeedRegistry feeds;
   private final ClusterMemberView members;
-  private final ReadinessMonitor readiness;
-  private final RollingUpgradeGate gate;
-  private final ReplicaConsistencyChecker digests;
-  private final RecordLimiter limits;
+  private final Cluster cluster;
+  private final Replication replication;
+  private final Health health;
+  private final List<StatusPart> parts;
   private final VipFlapDetector vipFlaps;
-  private final LocalVipMonitor vipMonitor;
-  private final LeadershipController leadership;
+  private final Leadership leadership;
   private final WarningRegistry registry;
-  private final Supplier<Stream<NodeStatus.QueueStatus>> otherQueues;
   private final Instant since;
 
   /**
-   * @param otherQueues supplies the queues of the remaining components; the daemon registers some
-   *     of them after startup
+   * @param parts the daemon registers some of them after startup
    */
-  public NodeStatusAssembler(
+  NodeStatusAssembler(
       MemberContext context,
       Cluster cluster,
-      LeaderPromotion promotion,
-      LocalFeedRegistry feeds,
-      ReadinessMonitor readiness,
-      RecordLimiter limits,
+      Replication replication,
+      Health health,
+      Leadership leadership,
       VipFlapDetector vipFlaps,
-      LeadershipController leadership,
       WarningRegistry registry,
-      Supplier<Stream<NodeStatus.QueueStatus>> otherQueues) {
+      List<StatusPart> parts) {
     this.runtime = context.runtime();
     this.since = context.runtime().now();
     this.config = context.config();
     this.raft = context.raft();
     this.table = context.table();
-    this.promotion = promotion;
-    this.feeds = feeds;
-    this.members = cluster.members;
-    this.readiness = readiness;
-    this.gate = cluster.gate;
-    this.digests = cluster.digests;
-    this.limits = limits;
-    this.vipFlaps = vipFlaps;
-    this.vipMonitor = cluster.vipMonitor;
+    this.cluster = cluster;
+    this.replication = replication;
+    this.feeds = replication.feeds();
+    this.members = cluster.members();
+    this.health = health;
     this.leadership = leadership;
+    this.vipFlaps = vipFlaps;
     this.registry = registry;
-    this.otherQueues = otherQueues;
+    this.parts = parts;
   }
 
   public NodeStatus currentStatus() {
     LogStatus log = raft.status();
-    LeaderPromotion.Snapshot view = promotion.snapshot();
+    LeaderPromotion.Snapshot view = replication.promotion().snapshot();
     List<NodeStatus.MemberStatus> all =
-        members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness());
-    DigestReport compared = digests.latestReport();
+        members.buildMemberStatuses(log, view.state(), health.reportedReadiness());
+    DigestReport compared = cluster.digests().latestReport();
     List<Warning> warnings = new ArrayList<>(warnings(log, view, all, compared));
     warnings.addAll(FaultReport.warningsFor(members.faultReportsOfPeers(), warnings));
     return new NodeStatus(
@@ -132,19 +120,19 @@ public final class NodeStatusAssembler {
         buildFeedStatuses(),
         buildQueueStatuses(),
         List.copyOf(warnings),
-        gate.membersBlockingUpgrade(view.leads(), runtime.nanoTime()),
-        readiness.probes().overview().statuses());
+        cluster.gate().membersBlockingUpgrade(view.leads(), runtime.nanoTime()),
+        health.probeStatuses());
   }
 
   /** Returns the warnings of {@link #currentStatus} without the faults that others reported. */
   public List<Warning> ownWarnings() {
     LogStatus log = raft.status();
-    LeaderPromotion.Snapshot view = promotion.snapshot();
+    LeaderPromotion.Snapshot view = replication.promotion().snapshot();
     return warnings(
         log,
         view,
-        members.buildMemberStatuses(log, view.state(), readiness.reportedReadiness()),
-        digests.latestReport());
+        members.buildMemberStatuses(log, view.state(), health.reportedReadiness()),
+        cluster.digests().latestReport());
   }
 
   private NodeStatus.AddressStatus vipStatus() {
@@ -154,21 +142,22 @@ public final class NodeStatusAssembler {
     return new NodeStatus.AddressStatus(
         tracked ? decision.track() : null,
         tracked ? decision.trackWhy() + (caveat == null ? "" : ", but " + caveat) : null,
-        vipMonitor.vipWatch().vipLocationName(),
-        vipMonitor.vrrpInstanceStates(),
+        cluster.vipMonitor().vipWatch().vipLocationName(),
+        cluster.vipMonitor().vrrpInstanceStates(),
         vipFlaps.moveCount(),
-        vipMonitor.parsedNotificationCount(),
-        vipMonitor.malformedNotificationCount(),
+        cluster.vipMonitor().parsedNotificationCount(),
+        cluster.vipMonitor().malformedNotificationCount(),
         decision.rule().word(),
         decision.why());
   }
 
   private @Nullable String describeWhyLeaderMayLackSessions() {
-    String left = readiness.unrestorableRecords().describeUnrestorableRecords();
+    String left = health.describeUnrestorableRecords();
     if (left != null) {
       return "this member does not restore " + left;
     }
-    return vipMonitor.vipWatch().isVipLocationKnown() || leadership.localFacts().hasRecords()
+    return cluster.vipMonitor().vipWatch().isVipLocationKnown()
+            || leadership.localFacts().hasRecords()
         ? null
         : "the replicated state is empty, and this member cannot tell which member serves clients"
             + " because promotion.vip is not set";
@@ -213,16 +202,17 @@ public final class NodeStatusAssembler {
       all.addAll(local.queryEndpoint(Endpoint::queues, List.of()));
     }
     for (Kind kind : recordKindsToListInStatus()) {
-      all.add(limits.countLimit(kind).toQueueStatus("table " + kind.word()));
+      all.add(replication.limits().countLimit(kind).toQueueStatus("table " + kind.word()));
     }
-    all.add(limits.sizeLimit().toQueueStatus("record bytes"));
+    all.add(replication.limits().sizeLimit().toQueueStatus("record bytes"));
     all.add(
         new NodeStatus.QueueStatus(
             "purge times",
             table.clearOrPurgeTimeCount(),
             SessionTable.MAX_CLEAR_OR_PURGE_TIMES,
             table.clearOrPurgeTimeOverflows()));
-    otherQueues.get().forEach(all::add);
+    all.addAll(replication.forwardingQueues());
+    parts.forEach(part -> all.addAll(part.queues()));
     return all;
   }
 
@@ -263,12 +253,12 @@ public final class NodeStatusAssembler {
     raft.warnings().forEach(each -> warnings.add(new Warning(each.code(), each.text())));
     addWarningIfPromotionDeadlinePassed(promotionSnapshot, warnings);
     warnings.addAll(members.warnings(memberStatuses));
-    Warning differ = digests.warningIfReplicasDiffer(digestComparison);
+    Warning differ = cluster.digests().warningIfReplicasDiffer(digestComparison);
     if (differ != null) {
       warnings.add(differ);
     }
     for (Kind kind : recordKindsToListInStatus()) {
-      CapacityLimit count = limits.countLimit(kind);
+      CapacityLimit count = replication.limits().countLimit(kind);
       if (count.isFull()) {
         warnings.add(
             RecordWarning.TABLE_FULL.createWarning(
@@ -279,7 +269,7 @@ public final class NodeStatusAssembler {
                     + " records was reached. Records beyond the limit are not replicated."));
       }
     }
-    CapacityLimit size = limits.sizeLimit();
+    CapacityLimit size = replication.limits().sizeLimit();
     if (size.isFull()) {
       warnings.add(
           RecordWarning.STATE_TOO_LARGE.createWarning(
