@@ -114,7 +114,7 @@ public final class Health {
     unrestorableRecords = new UnrestorableRecordsCheck(config, context.table(), feeds);
     track =
         new TrackFileUpdater(
-            runtime, config, context.maintenanceMode(), context.threads().trackFileWriter());
+            runtime, host.files(), config, context.maintenanceMode(), context.threads().trackFileWriter());
     marker =
         new StandbyRunsProxiesMarkerFile(
             config.dataDirectory(), context.threads().persistence()::execute);

@@ -8,7 +8,6 @@ import java.io.IOException;
 import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
@@ -42,11 +41,17 @@ final class Guard {
   private final NodeConfig.Promotion promotion;
   private final Path dataDirectory;
   private final Path stateFile;
+  private final KeepalivedFiles files;
   private final HeartbeatFile heartbeat;
   private volatile boolean running;
   private volatile List<String> state = List.of();
 
-  Guard(NodeConfig.Promotion promotion, Path dataDirectory, HeartbeatFile heartbeat) {
+  Guard(
+      NodeConfig.Promotion promotion,
+      Path dataDirectory,
+      KeepalivedFiles files,
+      HeartbeatFile heartbeat) {
+    this.files = files;
     this.promotion = promotion;
     this.dataDirectory = dataDirectory.toAbsolutePath().normalize();
     this.stateFile = heartbeat.sibling(".guard");
@@ -66,8 +71,7 @@ final class Guard {
   /** Returns the lines of the state file, or none if it is missing, invalid or outdated. */
   private List<String> readCurrentState() {
     try {
-      List<String> lines =
-          Files.isRegularFile(stateFile) ? Files.readAllLines(stateFile) : List.of();
+      List<String> lines = files.readLines(stateFile);
       if (lines.size() >= 5) {
         long age =
             heartbeat.readUptimeCentiseconds() - Long.parseLong(lines.get(0).split(" ", 2)[0]);

@@ -3,7 +3,6 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Optional;
@@ -31,6 +30,7 @@ final class HeartbeatFile {
   private static final int BEATS_UNTIL_STEADY = 4;
 
   private final MemberRuntime runtime;
+  private final KeepalivedFiles files;
   private final Path file;
   private final Path pidFile;
   private volatile int beatsInARow;
@@ -38,8 +38,9 @@ final class HeartbeatFile {
   private boolean failing;
   private boolean closed;
 
-  HeartbeatFile(MemberRuntime runtime, Path file) {
+  HeartbeatFile(MemberRuntime runtime, KeepalivedFiles files, Path file) {
     this.runtime = runtime;
+    this.files = files;
     this.file = file.toAbsolutePath();
     this.pidFile = sibling(".pid");
   }
@@ -62,7 +63,8 @@ final class HeartbeatFile {
    * Returns the heartbeat file next to the track file, or else next to the notify FIFO. Returns
    * empty on a witness or if neither is configured.
    */
-  static Optional<HeartbeatFile> fromConfig(MemberRuntime runtime, NodeConfig config) {
+  static Optional<HeartbeatFile> fromConfig(
+      MemberRuntime runtime, KeepalivedFiles files, NodeConfig config) {
     return config
         .promotion()
         .trackFile()
@@ -71,7 +73,7 @@ final class HeartbeatFile {
         .map(
             neighbour ->
                 new HeartbeatFile(
-                    runtime, neighbour.resolveSibling(neighbour.getFileName() + ".alive")));
+                    runtime, files, neighbour.resolveSibling(neighbour.getFileName() + ".alive")));
   }
 
   /**
@@ -86,9 +88,9 @@ final class HeartbeatFile {
     lastBeatNanos = runtime.nanoTime();
     try {
       if (beatsInARow == 1 || failing) {
-        SingleNumberFileWriter.replaceFileAtomically(pidFile, ProcessHandle.current().pid());
+        files.replace(pidFile, ProcessHandle.current().pid());
       }
-      SingleNumberFileWriter.replaceFileAtomically(file, readUptimeCentiseconds());
+      files.replace(file, readUptimeCentiseconds());
       failing = false;
     } catch (IOException e) {
       if (!failing) {
@@ -108,8 +110,8 @@ final class HeartbeatFile {
 
   private void deleteFileQuietly() {
     try {
-      Files.deleteIfExists(file);
-      Files.deleteIfExists(pidFile);
+      files.delete(file);
+      files.delete(pidFile);
     } catch (IOException e) {
       log.debug("Cannot remove {}", file, e);
     }

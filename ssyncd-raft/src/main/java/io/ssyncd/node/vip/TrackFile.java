@@ -1,12 +1,9 @@
 package io.ssyncd.node.vip;
 
-import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.IntSupplier;
@@ -74,6 +71,7 @@ public final class TrackFile {
   private static final Logger log = LoggerFactory.getLogger(TrackFile.class);
 
   private final MemberRuntime runtime;
+  private final KeepalivedFiles files;
   private final Path file;
   private final Path stoppedFile;
   private final IntSupplier valueAfterExit;
@@ -98,8 +96,9 @@ public final class TrackFile {
   /**
    * @param valueAfterExit supplies the track value that applies after the daemon has exited
    */
-  public TrackFile(MemberRuntime runtime, Path file, IntSupplier valueAfterExit) {
+  TrackFile(MemberRuntime runtime, KeepalivedFiles files, Path file, IntSupplier valueAfterExit) {
     this.runtime = runtime;
+    this.files = files;
     this.file = file.toAbsolutePath();
     this.stoppedFile = this.file.resolveSibling(this.file.getFileName() + ".stopped");
     this.valueAfterExit = valueAfterExit;
@@ -154,28 +153,21 @@ public final class TrackFile {
   private void writeValueOrWarn(int value) {
     writingSince = runtime.nanoTime();
     try {
-      Path directory = file.getParent();
-      if (directory != null) {
-        Files.createDirectories(directory);
-      }
+      files.createDirectoryOf(file);
       int exitValue = valueAfterExit.getAsInt();
-      if (!Files.exists(stoppedFile) || stoppedFileValue != exitValue) {
-        if (Files.isSymbolicLink(stoppedFile) && Strangers.link(stoppedFile).isEmpty()) {
-          Files.writeString(stoppedFile, exitValue + "\n", StandardCharsets.US_ASCII);
-        } else {
-          SingleNumberFileWriter.replaceFileAtomically(stoppedFile, exitValue);
-        }
+      if (!files.exists(stoppedFile) || stoppedFileValue != exitValue) {
+        files.replaceOrWriteThroughLink(stoppedFile, exitValue);
         stoppedFileValue = exitValue;
       }
-      boolean created = !Files.exists(file);
-      SingleNumberFileWriter.replaceFileAtomically(file, value);
+      boolean created = !files.exists(file);
+      files.replace(file, value);
       lastWrittenValue = value;
       if (created && warning != null) {
         // Write the file a second time before clearing the warning about a failed write. The first
         // write only re-created the deleted file, which can succeed even on a full disk by reusing
         // the freed block. Replacing an existing file needs a second block, so success shows that
         // the disk has free space again.
-        SingleNumberFileWriter.replaceFileAtomically(file, value);
+        files.replace(file, value);
       }
       warning = null;
     } catch (IOException e) {
@@ -200,7 +192,7 @@ public final class TrackFile {
 
   private boolean tryDeleteOutdatedFile() {
     try {
-      boolean unused = Files.deleteIfExists(file);
+      files.delete(file);
       lastWrittenValue = NOT_READY;
       return true;
     } catch (IOException e) {

@@ -49,15 +49,18 @@ public final class TrackFileUpdater {
 
   public TrackFileUpdater(
       MemberRuntime runtime,
+      KeepalivedFiles files,
       NodeConfig config,
       MaintenanceModeFlag maintenanceMode,
       NodeLoop writer) {
     this.runtime = runtime;
     this.writer = writer;
     this.vipFollowsLeader = config.promotion().drawsAddress();
-    this.heartbeat = HeartbeatFile.fromConfig(runtime, config).orElse(null);
+    this.heartbeat = HeartbeatFile.fromConfig(runtime, files, config).orElse(null);
     this.guard =
-        heartbeat == null ? null : new Guard(config.promotion(), config.dataDirectory(), heartbeat);
+        heartbeat == null
+            ? null
+            : new Guard(config.promotion(), config.dataDirectory(), files, heartbeat);
     if (guard != null) {
       // The policy's first value precedes start(), and must not replace the guard's.
       writer.execute(guard::poll);
@@ -74,7 +77,7 @@ public final class TrackFileUpdater {
         config
             .promotion()
             .trackFile()
-            .map(path -> new TrackFile(runtime, path, afterExit))
+            .map(path -> new TrackFile(runtime, files, path, afterExit))
             .orElse(null);
   }
 

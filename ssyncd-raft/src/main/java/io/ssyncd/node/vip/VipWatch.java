@@ -66,6 +66,10 @@ public final class VipWatch {
       return Optional.empty();
     }
 
+    default KeepalivedFiles files() {
+      return KeepalivedFiles.ON_DISK;
+    }
+
     /** The implementation that reads the real network state from the kernel. */
     HostNetworkState KERNEL = new KernelNetworkState(MemberRuntime.system());
   }

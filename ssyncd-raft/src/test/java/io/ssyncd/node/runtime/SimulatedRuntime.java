@@ -5,7 +5,6 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -38,13 +37,15 @@ public final class SimulatedRuntime implements MemberRuntime {
    */
   static final int MAX_WAKE_UP_NANOS = 200_000;
 
+  private static final long START_MS = START.toEpochMilli();
+
   private final Simulator simulator;
   private final String name;
   private final Random random;
   private final long originNanos;
   private final Map<Object, List<Simulator.Wait>> waitsByMonitor = new IdentityHashMap<>();
   private final List<Simulator.Event> deferred = new ArrayList<>();
-  private final Map<String, Runnable> observersByThread = new HashMap<>();
+
   private @Nullable HostClock hostClock;
   private long clockErrorMs;
   private long cpuNanos;
@@ -72,6 +73,10 @@ public final class SimulatedRuntime implements MemberRuntime {
     clockErrorMs += step.toMillis();
   }
 
+  public long clockErrorMs() {
+    return clockErrorMs;
+  }
+
   /** Stops all threads, like SIGSTOP. The clocks keep running. */
   public void pause() {
     paused = true;
@@ -97,13 +102,6 @@ public final class SimulatedRuntime implements MemberRuntime {
     return simulator.schedule(this, nanos(delay), task, null);
   }
 
-  /**
-   * Lets a model see at once what a loop has written to a file. Call before the loop is created.
-   */
-  public void afterEachTaskOf(String threadName, Runnable observer) {
-    observersByThread.put(threadName, observer);
-  }
-
   /** Returns whether a due event may run now. It keeps the events of a paused process. */
   boolean admit(Simulator.Event event) {
     if (paused && !killed) {
@@ -124,7 +122,7 @@ public final class SimulatedRuntime implements MemberRuntime {
 
   @Override
   public long currentTimeMillis() {
-    return START.toEpochMilli() + TimeUnit.NANOSECONDS.toMillis(simulator.nanos()) + clockErrorMs;
+    return START_MS + simulator.nanos() / 1_000_000 + clockErrorMs;
   }
 
   @Override
@@ -166,18 +164,11 @@ public final class SimulatedRuntime implements MemberRuntime {
   @Override
   public NodeLoop newLoop(String threadName) {
     Pool thread = new Pool(1, Integer.MAX_VALUE);
-    Runnable observer = observersByThread.get(threadName);
+
     return new NodeLoop(this::nanoTime) {
       @Override
       protected Timer enqueue(Duration delay, Runnable task) {
-        return thread.schedule(
-            delay,
-            observer == null
-                ? task
-                : () -> {
-                  task.run();
-                  observer.run();
-                });
+        return thread.schedule(delay, task);
       }
 
       @Override

@@ -1,21 +1,15 @@
 package io.ssyncd.node.simulation;
 
-import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.WRITE;
-
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.vip.TrackFile;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
+import java.io.File;
 import java.nio.file.Path;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
+import java.util.List;
 
 /**
  * Models {@code ssyncd-alive guard} for a VIP that follows the leader, from one boot of a host. It
- * talks to the daemon through the real files. {@code GuardTest} tests the script itself. Times are
+ * talks to the daemon through the same files. {@code GuardTest} tests the script itself. Times are
  * hundredths of a second of uptime, as in the script.
  */
 final class GuardModel {
@@ -29,6 +23,11 @@ final class GuardModel {
   private final Site site;
   private final Host host;
   private final SimulatedRuntime process;
+  private final RunDirectory files;
+  private final Path heartbeatFile;
+  private final Path stoppedFile;
+  private final Path stateFile;
+  private final File maintenanceFile;
   private boolean hasRun;
   private long silentSince = NEVER;
   private long downUntil = -NEVER;
@@ -36,6 +35,11 @@ final class GuardModel {
   GuardModel(Site site, Host host) {
     this.site = site;
     this.host = host;
+    this.files = host.files();
+    this.heartbeatFile = Path.of(host.trackFile + ".alive");
+    this.stoppedFile = Path.of(host.trackFile + ".stopped");
+    this.stateFile = Path.of(host.trackFile + ".guard");
+    this.maintenanceFile = host.dataDirectory.resolve("out-of-service").toFile();
     this.process = site.simulator.newProcess(host.name);
     process.after(Duration.ofMillis(site.random().nextInt(1_000)), this::run);
   }
@@ -47,7 +51,7 @@ final class GuardModel {
   private void run() {
     process.after(Duration.ofSeconds(1), this::run);
     long now = process.uptime().toMillis() / 10;
-    Long beat = read(file(".alive"));
+    Long beat = files.readNumber(heartbeatFile);
     long limit = host.process == null ? LIMIT_WITHOUT_PROCESS : HEARTBEAT_LIMIT;
     boolean daemonWorks = beat != null && now - beat < limit;
     boolean failedRecently = now - downUntil <= RECOVERY_TIME;
@@ -60,13 +64,14 @@ final class GuardModel {
       silentSince = host.holdsVip ? 0 : vipResponds() ? NEVER : Math.min(silentSince, now);
     }
     hasRun = true;
-    if (Files.exists(host.dataDirectory.resolve("out-of-service"))) {
+    if (maintenanceFile.exists()) {
       publish(TrackFile.FORCE_FAULT);
     } else if (!daemonWorks) {
       downUntil = now;
       publish(valueWithoutDaemon(now));
     }
-    write(file(".guard"), now + " - - -\n" + Site.VIP + "\n80\n" + host.dataDirectory + "\n\n");
+    files.writeLines(
+        stateFile, List.of(now + " - - -", Site.VIP, "80", host.dataDirectory.toString(), ""));
   }
 
   private int valueWithoutDaemon(long now) {
@@ -85,48 +90,18 @@ final class GuardModel {
 
   /** Does what the systemd unit does whenever the daemon exits. */
   void copyStoppedValue() {
-    Long value = read(file(".stopped"));
+    Long value = files.readNumber(stoppedFile);
     if (value != null) {
       publish(value.intValue());
     }
   }
 
-  /** Does what keepalived does when inotify reports a change of the track file. */
-  void rereadTrackFile() {
-    Long value = read(host.trackFile);
-    host.setTrackValue(value == null ? host.trackValue : value.intValue());
-  }
-
   private void publish(int value) {
     if (value != host.trackValue) {
-      String line = "%-4d\n".formatted(value);
-      write(host.trackFile, line);
-      if (Files.exists(file(".stopped"))) {
-        write(file(".stopped"), line);
+      files.replace(host.trackFile, value);
+      if (files.exists(stoppedFile)) {
+        files.replace(stoppedFile, value);
       }
-      host.setTrackValue(value);
-    }
-  }
-
-  private Path file(String suffix) {
-    return host.trackFile.resolveSibling(host.trackFile.getFileName() + suffix);
-  }
-
-  private static @Nullable Long read(Path file) {
-    try {
-      return Long.valueOf(Files.readString(file).strip());
-    } catch (NoSuchFileException e) {
-      return null;
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-  }
-
-  private static void write(Path file, String text) {
-    try {
-      Files.writeString(file, text, CREATE, WRITE);
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
     }
   }
 }

@@ -130,14 +130,7 @@ public final class History {
   private void play() {
     site.hosts.forEach(Host::boot);
     site.proxies.addWorkload(new SiteView(this, site));
-    for (int number = 0; number < CLIENTS; number++) {
-      int client = number;
-      Duration arrival = between(Duration.ZERO, number % 2 == 0 ? FIRST_FAULT : ALL_REPAIRED);
-      Duration departure =
-          number % 4 == 0 ? arrival.plus(between(FIRST_FAULT, LAST_FAULT)) : LENGTH;
-      Duration interval = between(Duration.ofSeconds(1), Duration.ofSeconds(20));
-      simulator.after(arrival, () -> visit(client, interval, departure));
-    }
+    List<Duration> incidents = new ArrayList<>();
     Duration time = FIRST_FAULT;
     for (int faults = random.nextInt(3, 9); faults > 0; faults--) {
       // Half of the faults follow their predecessor at once, while the site is still reacting.
@@ -146,9 +139,27 @@ public final class History {
               ? between(FIRST_FAULT, LAST_FAULT)
               : time.plus(between(Duration.ZERO, Duration.ofSeconds(3)));
       simulator.after(time, this::injectFault);
+      incidents.add(time);
     }
     for (int commands = random.nextInt(2, 7); commands > 0; commands--) {
-      simulator.after(between(FIRST_FAULT, LAST_FAULT), this::runCommand);
+      time = between(FIRST_FAULT, LAST_FAULT);
+      simulator.after(time, this::runCommand);
+      incidents.add(time);
+    }
+    for (int number = 0; number < CLIENTS; number++) {
+      int client = number;
+      // A new session is most at risk while the cluster forms, and around a fault or a command.
+      Duration arrival =
+          number % 2 == 0
+              ? between(Duration.ZERO, FIRST_FAULT.dividedBy(2))
+              : pick(incidents)
+                  .plus(
+                      between(
+                          Duration.ofMillis(-500), Duration.ofSeconds(number % 8 == 1 ? 15 : 3)));
+      Duration departure =
+          number % 4 == 0 ? arrival.plus(between(FIRST_FAULT, LAST_FAULT)) : LENGTH;
+      Duration interval = between(Duration.ofSeconds(1), Duration.ofSeconds(20));
+      simulator.after(arrival, () -> visit(client, interval, departure));
     }
     simulator.after(Duration.ofSeconds(5), this::askForStatus);
     simulator.runFor(ALL_REPAIRED);

@@ -5,8 +5,10 @@ import io.ssyncd.node.SimulatedNodes;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.vip.TrackFile;
+import io.ssyncd.node.vip.VipWatch;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.net.InetAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -16,13 +18,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** One machine with its daemon, proxy and disk. An action that does not apply now does nothing. */
-final class Host {
+final class Host implements VipWatch.HostNetworkState {
   final int index;
   final String name;
   final String address;
   final boolean witness;
   final Path dataDirectory;
-  final Path trackFile;
+  final Path trackFile = Path.of("/run/ssyncd/ready");
   final ProxyKind.Proxy proxy;
   LogModel.Disk disk = new LogModel.Disk();
   boolean powered;
@@ -40,6 +42,7 @@ final class Host {
   @Nullable SyncNode node;
 
   private final Site site;
+  private RunDirectory files = new RunDirectory(this);
   private @Nullable GuardModel guard;
   private Duration clockError = Duration.ZERO;
   private boolean restartWhenStopped;
@@ -50,14 +53,24 @@ final class Host {
     this.witness = witness;
     this.name = (witness ? "w" : "lb") + (index + 1);
     this.address = "192.0.2." + (index + 1) + ":7777";
-    this.dataDirectory = directory.resolve(name).resolve("data");
-    this.trackFile = directory.resolve(name).resolve("run").resolve("ready");
+    this.dataDirectory = directory.resolve(name);
+
     this.proxy = site.proxies.newProxy(site.simulator, name);
   }
 
   /** Returns whether the daemon's Raft log is open, and its process is not paused. */
   boolean isDaemonActive() {
     return process != null && process.isRunning() && log.isOpen();
+  }
+
+  @Override
+  public boolean hasAddress(InetAddress vip) {
+    return holdsVip;
+  }
+
+  @Override
+  public RunDirectory files() {
+    return files;
   }
 
   void boot() {
@@ -70,7 +83,7 @@ final class Host {
       trackValue = TrackFile.FORCE_FAULT;
       guard = new GuardModel(site, this);
     }
-    uncheck(() -> Files.createDirectories(trackFile.getParent()));
+
     startProxy();
     site.simulator.after(Duration.ofMillis(site.random().nextInt(3_000)), this::startDaemon);
   }
@@ -90,7 +103,7 @@ final class Host {
     // The commit index is not synced with each entry.
     disk.commitIndex = Math.max(disk.snapshotIndex, disk.commitIndex - site.random().nextInt(20));
     disk.incomplete = true;
-    delete(trackFile.getParent());
+    files = new RunDirectory(this);
   }
 
   void startDaemon() {
@@ -101,9 +114,7 @@ final class Host {
     site.trace(name, "starts its daemon");
     process = site.simulator.newProcess(name);
     process.stepClock(clockError);
-    if (guard != null) {
-      process.afterEachTaskOf("ssyncd-track-" + name, guard::rereadTrackFile);
-    }
+
     log = new MemberLog(site, this, process);
     SyncNode starting =
         SimulatedNodes.create(
@@ -111,7 +122,7 @@ final class Host {
             site.configOf(this),
             log,
             witness ? List.of() : proxy.endpoints(process, dataDirectory),
-            vip -> holdsVip);
+            this);
     process.start(
         "main",
         () -> {

@@ -21,14 +21,13 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** One daemon's side of the {@link LogModel}. Its timeouts are those of {@code AtomixLog}. */
@@ -42,7 +41,13 @@ final class MemberLog implements ReplicatedLog {
   /** What the latest probe told about another member. */
   private static final class Peer {
     long contactNanos = -1;
-    long wallMinusSimulatorMs;
+    long clockErrorMs;
+
+    /** The result of the last query, and the clock offset in it. */
+    @Nullable LogMember described;
+
+    long describedAheadMs;
+
     byte @Nullable [] notice;
   }
 
@@ -71,13 +76,14 @@ final class MemberLog implements ReplicatedLog {
   private final Host host;
   private final SimulatedRuntime process;
   private final NodeLoop thread;
-  private final List<Peer> peers = new ArrayList<>();
+  private final Peer[] peers;
   private final Deque<Proposal> proposals = new ArrayDeque<>();
   private Comparator<LogMember> successorRanking = Comparator.comparing(LogMember::name);
   private @Nullable StateMachine machine;
   private @Nullable LogListener listener;
   private @Nullable Questions handler;
   private byte @Nullable [] notice;
+  private List<LogMember> members = List.of();
   private long announcedTerm;
   private long appliedIndex;
   private long recoveredIndex;
@@ -88,7 +94,7 @@ final class MemberLog implements ReplicatedLog {
     this.host = host;
     this.process = process;
     this.thread = process.newLoop("raft");
-    site.hosts.forEach(unused -> peers.add(new Peer()));
+    this.peers = site.hosts.stream().map(unused -> new Peer()).toArray(Peer[]::new);
   }
 
   boolean isOpen() {
@@ -305,18 +311,15 @@ final class MemberLog implements ReplicatedLog {
 
   /** Exchanges status messages and clock readings with the reachable members. */
   void probe() {
-    for (Host other : site.hosts) {
+    for (int i = 0; i < peers.length; i++) {
+      Host other = site.hosts.get(i);
       if (site.canTalk(host, other)) {
-        Peer peer = peers.get(other.index);
+        Peer peer = peers[i];
         peer.contactNanos = site.nanos();
-        peer.wallMinusSimulatorMs = other.log.wallMinusSimulatorMs();
+        peer.clockErrorMs = other.process.clockErrorMs();
         peer.notice = other.log.notice;
       }
     }
-  }
-
-  private long wallMinusSimulatorMs() {
-    return process.currentTimeMillis() - TimeUnit.NANOSECONDS.toMillis(site.nanos());
   }
 
   @Override
@@ -326,29 +329,50 @@ final class MemberLog implements ReplicatedLog {
 
   @Override
   public List<LogMember> members() {
-    List<LogMember> members = new ArrayList<>(peers.size());
-    for (Host other : site.hosts) {
-      Peer peer = peers.get(other.index);
-      boolean self = other.equals(host);
-      boolean known = peer.contactNanos >= 0;
-      Duration ahead = Duration.ofMillis(peer.wallMinusSimulatorMs - wallMinusSimulatorMs());
-      members.add(
-          new LogMember(
-              other.name,
-              other.address,
-              other.witness,
-              /* voter= */ true,
-              self ? role : other.equals(leader) ? Role.LEADER : Role.FOLLOWER,
-              self || (known && site.nanos() - peer.contactNanos < REACHABLE_NANOS),
-              self ? ClockOffset.NONE : known ? new ClockOffset(ahead, Duration.ofMillis(1)) : null,
-              self ? notice : peer.notice));
+    boolean changed = false;
+    for (int i = 0; i < peers.length; i++) {
+      changed |= updateDescription(site.hosts.get(i), peers[i]);
+    }
+    if (changed) {
+      members = Arrays.stream(peers).map(peer -> peer.described).toList();
     }
     return members;
   }
 
+  /** Returns whether the description has changed. */
+  private boolean updateDescription(Host other, Peer peer) {
+    boolean self = other.index == host.index;
+    boolean known = peer.contactNanos >= 0;
+    boolean reachable = self || (known && site.nanos() - peer.contactNanos < REACHABLE_NANOS);
+    Role itsRole = self ? role : other.equals(leader) ? Role.LEADER : Role.FOLLOWER;
+    byte[] itsNotice = self ? notice : peer.notice;
+    long aheadMs = peer.clockErrorMs - process.clockErrorMs();
+    LogMember last = peer.described;
+    if (last != null
+        && last.role() == itsRole
+        && last.reachable() == reachable
+        && Arrays.equals(last.notice(), itsNotice)
+        && peer.describedAheadMs == aheadMs) {
+      return false;
+    }
+    ClockOffset offset = new ClockOffset(Duration.ofMillis(aheadMs), Duration.ofMillis(1));
+    peer.describedAheadMs = aheadMs;
+    peer.described =
+        new LogMember(
+            other.name,
+            other.address,
+            other.witness,
+            /* voter= */ true,
+            itsRole,
+            reachable,
+            self ? ClockOffset.NONE : known ? offset : null,
+            itsNotice);
+    return true;
+  }
+
   @Override
   public @Nullable Duration timeSinceLastContact(String member) {
-    long contactNanos = peers.get(site.host(member).index).contactNanos;
+    long contactNanos = peers[site.host(member).index].contactNanos;
     return contactNanos < 0 ? null : Duration.ofNanos(site.nanos() - contactNanos);
   }
 

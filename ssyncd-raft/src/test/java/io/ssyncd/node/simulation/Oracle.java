@@ -116,9 +116,7 @@ final class Oracle {
               && (host.witness || host.proxyRuns);
       workingSince[i] =
           works ? Math.max(Math.min(workingSince[i], now), host.proxyChangedNanos) : NEVER;
-      if (host.isDaemonActive()
-          && (host.witness || host.proxyRuns)
-          && site.hosts.stream().allMatch(other -> site.isConnected(host, other))) {
+      if (host.isDaemonActive() && (host.witness || host.proxyRuns) && !site.partitioned) {
         lastWorked[i] = now;
       }
       if (now - workingSince[i] >= CATCH_UP_NANOS) {
@@ -237,13 +235,14 @@ final class Oracle {
   private void requireSessions(Host host, long minAgeNanos, String claim) {
     for (int number = 0; number < clients.size(); number++) {
       Client client = clients.get(number);
-      require(
-          !isSettled(number)
-              || client.purgeRequested
-              || site.nanos() - client.committedNanos < minAgeNanos
-              || client.committedServer.equals(host.proxy.serverOf(number)),
-          number,
-          host + " " + claim + ", but its proxy lacks the session of client %d.");
+      if (isSettled(number)
+          && !client.purgeRequested
+          && site.nanos() - client.committedNanos >= minAgeNanos
+          && !client.committedServer.equals(host.proxy.serverOf(number))) {
+        throw new Violation(
+            number,
+            host + " " + claim + ", but its proxy lacks the session of client " + number + ".");
+      }
     }
   }
 

@@ -27,9 +27,9 @@ import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -49,13 +49,13 @@ final class PlainProxies implements ProxyKind {
   private static final Scope SCOPE = Scope.farm("web");
   private static final Bytes ADDRESS = Bytes.utf8("192.0.2.1");
 
-  /** A use of a replicated session is replicated at most this often. */
-  private static final long REFRESH_MS = 30_000;
+  /** A use of a replicated session is replicated once in a tenth of a TTL of 30 minutes. */
+  private static final long REFRESH_MS = 180_000;
 
   /** Covers the rounding of times, and the errors that cluster time ignores. */
   private static final long TOLERANCE_MS = 2;
 
-  private final Map<Integer, HttpKey> keys = new HashMap<>();
+  private final List<HttpKey> keys = new ArrayList<>();
 
   @Override
   public Feed feed() {
@@ -74,8 +74,10 @@ final class PlainProxies implements ProxyKind {
 
   @Override
   public HttpKey keyOf(int client) {
-    return keys.computeIfAbsent(
-        client, unused -> new HttpKey(FEED.name(), 0, 0, Bytes.utf8("client-" + client)));
+    while (keys.size() <= client) {
+      keys.add(new HttpKey(FEED.name(), 0, 0, Bytes.utf8("client-" + keys.size())));
+    }
+    return keys.get(client);
   }
 
   @Override

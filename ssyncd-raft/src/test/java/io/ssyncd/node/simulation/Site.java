@@ -50,6 +50,7 @@ final class Site {
   private Set<Host> cutOff = Set.of();
 
   private boolean cutsVrrp;
+  boolean partitioned;
 
   Site(
       Simulator simulator,
@@ -112,17 +113,18 @@ final class Site {
     trace("network", "cuts off " + side + (vrrpToo ? ", also for VRRP" : ""));
     cutOff = Set.copyOf(side);
     cutsVrrp = vrrpToo;
+    partitioned = true;
   }
 
   void heal() {
-    if (!cutOff.isEmpty()) {
+    if (partitioned) {
       trace("network", "heals");
-      cutOff = Set.of();
+      partitioned = false;
     }
   }
 
   boolean isConnected(Host one, Host other) {
-    return cutOff.isEmpty() || cutOff.contains(one) == cutOff.contains(other);
+    return !partitioned || cutOff.contains(one) == cutOff.contains(other);
   }
 
   boolean sharesSegment(Host one, Host other) {
@@ -131,7 +133,7 @@ final class Site {
 
   /** Returns whether the daemons of two different hosts respond to each other now. */
   boolean canTalk(Host one, Host other) {
-    return !one.equals(other)
+    return one.index != other.index
         && one.isDaemonActive()
         && other.isDaemonActive()
         && isConnected(one, other);

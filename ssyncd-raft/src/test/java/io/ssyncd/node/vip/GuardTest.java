@@ -240,7 +240,8 @@ class GuardTest {
         new Guard(
             RecordedKeepalived.settings(track.toString(), vip),
             dataDirectory,
-            new HeartbeatFile(MemberRuntime.system(), heartbeat));
+            KeepalivedFiles.ON_DISK,
+            new HeartbeatFile(MemberRuntime.system(), KeepalivedFiles.ON_DISK, heartbeat));
     guard.poll();
     return guard;
   }

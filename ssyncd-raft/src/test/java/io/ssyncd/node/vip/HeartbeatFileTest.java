@@ -22,7 +22,8 @@ class HeartbeatFileTest {
   @Test
   void keepalivedCheckScriptFailsOnlyForStaleHeartbeat() throws Exception {
     Path file = directory.resolve("ready.alive");
-    HeartbeatFile heartbeat = new HeartbeatFile(MemberRuntime.system(), file);
+    HeartbeatFile heartbeat =
+        new HeartbeatFile(MemberRuntime.system(), KeepalivedFiles.ON_DISK, file);
     heartbeat.writeHeartbeat();
     long beat = Long.parseLong(Files.readString(file).strip());
 
@@ -44,7 +45,8 @@ class HeartbeatFileTest {
   @Test
   void deletesHeartbeatFileIfItCannotBeRewritten() throws Exception {
     Path file = directory.resolve("ready.alive");
-    HeartbeatFile heartbeat = new HeartbeatFile(MemberRuntime.system(), file);
+    HeartbeatFile heartbeat =
+        new HeartbeatFile(MemberRuntime.system(), KeepalivedFiles.ON_DISK, file);
     heartbeat.writeHeartbeat();
     Files.createDirectory(directory.resolve(".ready.alive.next"));
     heartbeat.writeHeartbeat();

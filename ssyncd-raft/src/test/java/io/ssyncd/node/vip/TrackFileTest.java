@@ -31,7 +31,8 @@ class TrackFileTest {
   void closeWritesConfiguredShutdownValueToTrackFile() throws Exception {
     Path file = directory.resolve("ready");
     AtomicInteger atEnd = new AtomicInteger();
-    TrackFile track = new TrackFile(MemberRuntime.system(), file, atEnd::get);
+    TrackFile track =
+        new TrackFile(MemberRuntime.system(), KeepalivedFiles.ON_DISK, file, atEnd::get);
     track.write(100);
     assertThat(directory.resolve("ready.stopped")).hasContent("0");
     atEnd.set(-254);
@@ -93,7 +94,7 @@ class TrackFileTest {
   @Tag("keepalived")
   void aReaderNeverSeesAnEmptyFile() throws Exception {
     Path file = directory.resolve("ready");
-    TrackFile track = new TrackFile(MemberRuntime.system(), file, () -> 0);
+    TrackFile track = new TrackFile(MemberRuntime.system(), KeepalivedFiles.ON_DISK, file, () -> 0);
     track.write(100);
     AtomicBoolean done = new AtomicBoolean();
     List<String> seen = new CopyOnWriteArrayList<>();
@@ -127,7 +128,7 @@ class TrackFileTest {
   @Test
   void deletesTrackFileIfPriorityCannotBeLowered() throws Exception {
     Path file = directory.resolve("ready");
-    TrackFile track = new TrackFile(MemberRuntime.system(), file, () -> 0);
+    TrackFile track = new TrackFile(MemberRuntime.system(), KeepalivedFiles.ON_DISK, file, () -> 0);
     track.write(100);
     Path blocking = Files.createDirectory(directory.resolve(".ready.next"));
     track.write(100);
@@ -153,7 +154,9 @@ class TrackFileTest {
             .waitFor();
     assumeTrue(mounted == 0, "needs root to mount a file system");
     try {
-      TrackFile track = new TrackFile(MemberRuntime.system(), directory.resolve("ready"), () -> 0);
+      TrackFile track =
+          new TrackFile(
+              MemberRuntime.system(), KeepalivedFiles.ON_DISK, directory.resolve("ready"), () -> 0);
       track.write(100);
       Path filler = directory.resolve("filler");
       assertThatIOException().isThrownBy(() -> Files.write(filler, new byte[1 << 17]));
@@ -182,7 +185,7 @@ class TrackFileTest {
       UntrustedWriteAccessTest.chownToNobody(
           Files.createSymbolicLink(directory.resolve(name), victim), "uid");
     }
-    new TrackFile(MemberRuntime.system(), file, () -> -254).write(100);
+    new TrackFile(MemberRuntime.system(), KeepalivedFiles.ON_DISK, file, () -> -254).write(100);
     assertThat(victim).hasContent("untouched");
     assertThat(file).hasContent("100").isRegularFile();
     assertThat(directory.resolve("ready.stopped")).hasContent("-254");
@@ -192,7 +195,9 @@ class TrackFileTest {
   void writesShutdownValueThroughSymlinkOwnedBySameUser() throws Exception {
     Path kept = directory.resolve("kept");
     Path link = Files.createSymbolicLink(directory.resolve("ready.stopped"), kept);
-    new TrackFile(MemberRuntime.system(), directory.resolve("ready"), () -> -254).write(100);
+    new TrackFile(
+            MemberRuntime.system(), KeepalivedFiles.ON_DISK, directory.resolve("ready"), () -> -254)
+        .write(100);
     assertThat(link).isSymbolicLink();
     assertThat(kept).hasContent("-254");
   }
@@ -213,7 +218,9 @@ class TrackFileTest {
   void warnsIfTheFileCannotBeWritten() throws Exception {
     Path blocked = directory.resolve("blocked");
     Files.writeString(blocked, "a file");
-    TrackFile track = new TrackFile(MemberRuntime.system(), blocked.resolve("ready"), () -> 0);
+    TrackFile track =
+        new TrackFile(
+            MemberRuntime.system(), KeepalivedFiles.ON_DISK, blocked.resolve("ready"), () -> 0);
     track.write(100);
     assertThat(track.warning()).isNotNull();
     assertThat(track.warning().text()).contains("blocked");
