@@ -1,5 +1,6 @@
 package io.ssyncd.node;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.session.Scope;
 import java.util.List;
 import java.util.Locale;
@@ -89,6 +90,6 @@ public record DigestReport(
   }
 
   private boolean hasMemberWithResult(Result result) {
-    return members.stream().anyMatch(member -> member.result() == result);
+    return Lists.any(members, member -> member.result() == result);
   }
 }

@@ -84,8 +84,13 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
    * omitted if the operator deliberately configured it in a way that leaves it unready.
    */
   public SortedMap<String, Readiness> resourcesWithProblems() {
-    SortedMap<String, Readiness> problems = new TreeMap<>(subjects);
-    problems.values().removeIf(readiness -> !readiness.isProblem());
+    SortedMap<String, Readiness> problems = new TreeMap<>();
+    subjects.forEach(
+        (resource, readiness) -> {
+          if (readiness.isProblem()) {
+            problems.put(resource, readiness);
+          }
+        });
     return problems;
   }
 
@@ -113,6 +118,9 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
 
   /** Returns a copy without the readiness of the named resource. */
   public MemberReadiness without(String resource) {
+    if (!subjects.containsKey(resource)) {
+      return this;
+    }
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
     changed.remove(resource);
     return new MemberReadiness(changed, reported);

@@ -1,6 +1,7 @@
 package io.ssyncd.table;
 
 import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -10,8 +11,10 @@ import java.nio.ByteBuffer;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.stream.Stream;
@@ -24,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class ReplicatedRecordStore {
   private final Map<Kind, Map<String, ScopeRecordStore>> byKind = new EnumMap<>(Kind.class);
+
+  /** The same stores, for the sums that every tick needs. */
+  private final Set<ScopeRecordStore> all = new LinkedHashSet<>();
 
   private final ByteBuffer encodeBuffer = ByteBuffer.allocate(RecordCodec.MAX_RECORD_BYTES);
 
@@ -63,10 +69,11 @@ final class ReplicatedRecordStore {
   }
 
   void clear(Scope scope) {
-    storesOfKind(scope.kind()).remove(scope.name());
+    all.remove(storesOfKind(scope.kind()).remove(scope.name()));
   }
 
   void clear(Kind kind) {
+    storesOfKind(kind).values().forEach(all::remove);
     storesOfKind(kind).clear();
   }
 
@@ -76,7 +83,8 @@ final class ReplicatedRecordStore {
    */
   ScopeRecordStore createStore(Scope scope) {
     ScopeRecordStore table = new ScopeRecordStore(scope, encodeBuffer);
-    storesOfKind(scope.kind()).put(scope.name(), table);
+    all.remove(storesOfKind(scope.kind()).put(scope.name(), table));
+    all.add(table);
     return table;
   }
 
@@ -95,20 +103,20 @@ final class ReplicatedRecordStore {
 
   SortedMap<Scope, Integer> recordCountsByScope() {
     SortedMap<Scope, Integer> counts = new TreeMap<>();
-    stores().forEach(table -> counts.put(table.scope(), table.size()));
+    all.forEach(table -> counts.put(table.scope(), table.size()));
     return Collections.unmodifiableSortedMap(counts);
   }
 
   int count(Kind kind) {
-    return storesOfKind(kind).values().stream().mapToInt(ScopeRecordStore::size).sum();
+    return (int) Lists.sum(storesOfKind(kind).values(), ScopeRecordStore::size);
   }
 
   long snapshotBytes() {
-    return stores().mapToLong(ScopeRecordStore::snapshotBytes).sum();
+    return Lists.sum(all, ScopeRecordStore::snapshotBytes);
   }
 
   long sumOfRecordHashes() {
-    return stores().mapToLong(ScopeRecordStore::sumOfRecordHashes).sum();
+    return Lists.sum(all, ScopeRecordStore::sumOfRecordHashes);
   }
 
   SortedMap<Scope, MarkedScopes.Marked> recordCountsAndDigestsByScope() {

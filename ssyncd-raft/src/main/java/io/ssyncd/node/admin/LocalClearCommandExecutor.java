@@ -83,6 +83,9 @@ final class LocalClearCommandExecutor implements TableListener {
 
   /** Returns a warning if records could not be removed from this host, or null. */
   public @Nullable Warning clearFailureWarning() {
+    if (failures.isEmpty() && diskFailures.isEmpty()) {
+      return null;
+    }
     return Stream.concat(failures.entrySet().stream(), diskFailures.entrySet().stream())
         .filter(
             failed -> feeds.allFeeds().stream().anyMatch(its -> its.feed().equals(failed.getKey())))

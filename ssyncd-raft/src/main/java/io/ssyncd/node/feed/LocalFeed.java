@@ -1,5 +1,6 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.Intake;
@@ -379,10 +380,9 @@ public final class LocalFeed {
   }
 
   public long countRecordsDestinedForThisSink(Map<Scope, Integer> recordCountsByFarmOrTable) {
-    return recordCountsByFarmOrTable.entrySet().stream()
-        .filter(each -> acceptsRecordsFrom(each.getKey()))
-        .mapToLong(Map.Entry::getValue)
-        .sum();
+    return Lists.sum(
+        recordCountsByFarmOrTable.entrySet(),
+        each -> acceptsRecordsFrom(each.getKey()) ? each.getValue() : 0);
   }
 
   /**

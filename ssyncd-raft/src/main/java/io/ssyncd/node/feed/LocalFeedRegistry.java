@@ -1,5 +1,6 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
@@ -41,7 +42,6 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -252,12 +252,10 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   public @Nullable String describeRecordsThatFailedToRestore() {
     List<String> missing =
-        publishedFeeds.stream()
-            .map(local -> local.health().describeRecordsThatFailedToRestore())
-            .filter(Objects::nonNull)
-            .limit(MAX_NAMED)
-            .toList();
-    return missing.isEmpty() ? null : String.join("; ", missing);
+        Lists.map(publishedFeeds, local -> local.health().describeRecordsThatFailedToRestore());
+    return missing.isEmpty()
+        ? null
+        : String.join("; ", missing.subList(0, Math.min(MAX_NAMED, missing.size())));
   }
 
   /**
@@ -439,37 +437,36 @@ public final class LocalFeedRegistry implements HostRecords {
 
   /** Returns the open endpoints that cooperate with other members. Thread-safe. */
   public List<ClusterAwareEndpoint> clusterAwareEndpoints() {
-    return allFeeds().stream()
-        .map(LocalFeed::clusterAwareEndpoint)
-        .filter(Objects::nonNull)
-        .toList();
+    return Lists.map(allFeeds(), LocalFeed::clusterAwareEndpoint);
   }
 
   /** Returns the endpoint that supports active-active mode, whichever mode it is in. */
   public Optional<ActiveActiveEndpoint> findActiveActiveEndpoint() {
-    return clusterAwareEndpoints().stream()
-        .filter(ActiveActiveEndpoint.class::isInstance)
-        .map(ActiveActiveEndpoint.class::cast)
-        .findFirst();
+    for (LocalFeed local : allFeeds()) {
+      if (local.clusterAwareEndpoint() instanceof ActiveActiveEndpoint endpoint) {
+        return Optional.of(endpoint);
+      }
+    }
+    return Optional.empty();
   }
 
   /** Returns the ports of each proxy that is running. */
   public List<ClientPorts> clientPorts() {
-    return allFeeds().stream()
-        .filter(LocalFeed::isConnectedToProxyOrKernel)
-        .flatMap(
-            local ->
-                local.queryEndpoint(
-                    end ->
-                        end instanceof ClientPorts.Source proxy
-                            ? Stream.of(proxy.clientPorts())
-                            : Stream.<ClientPorts>empty(),
-                    Stream.<ClientPorts>empty()))
-        .toList();
+    List<ClientPorts> ports = new ArrayList<>();
+    for (LocalFeed local : Lists.filter(allFeeds(), LocalFeed::isConnectedToProxyOrKernel)) {
+      ports.addAll(
+          local.queryEndpoint(
+              end ->
+                  end instanceof ClientPorts.Source proxy
+                      ? List.of(proxy.clientPorts())
+                      : List.of(),
+              List.<ClientPorts>of()));
+    }
+    return ports;
   }
 
   public boolean isActiveActive() {
-    return allFeeds().stream().anyMatch(LocalFeed::isActiveActive);
+    return Lists.any(allFeeds(), LocalFeed::isActiveActive);
   }
 
   /** See {@link ActiveActiveEndpoint#visitCounters}. */

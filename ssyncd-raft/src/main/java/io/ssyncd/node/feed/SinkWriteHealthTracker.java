@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
@@ -327,7 +328,7 @@ public final class SinkWriteHealthTracker {
   public synchronized @Nullable String describeRecordsThatFailedToRestore() {
     SortedMap<String, Long> missing =
         state == SinkState.VERIFIED ? new TreeMap<>() : countMissingRecordsByReason();
-    long count = missing.values().stream().mapToLong(Long::longValue).sum();
+    long count = Lists.sum(missing.values(), Long::longValue);
     return count == 0
         ? null
         : feed + " is missing " + count + " records (" + String.join(", ", missing.keySet()) + ")";
@@ -348,7 +349,7 @@ public final class SinkWriteHealthTracker {
     }
     SortedMap<String, Long> missing = countMissingRecordsByReason();
     missing.remove(Reason.TABLE_FULL.word());
-    long count = missing.values().stream().mapToLong(Long::longValue).sum();
+    long count = Lists.sum(missing.values(), Long::longValue);
     return count == 0
         ? null
         : count + " records could not be restored (" + String.join(", ", missing.keySet()) + ")";

@@ -4,6 +4,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.NodeConfig;
@@ -201,9 +202,9 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   public boolean writesAnyFeedOnCommit() {
-    return feeds.allFeeds().stream()
-        .map(LocalFeed::feed)
-        .anyMatch(feed -> config.keeps(feed) && config.pause(feed.kind()).isZero());
+    return Lists.any(
+        feeds.allFeeds(),
+        local -> config.keeps(local.feed()) && config.pause(local.feed().kind()).isZero());
   }
 
   private boolean isWrittenOnCommit(StandbySyncTracker feed) {
@@ -221,9 +222,7 @@ public final class StandbySyncScheduler implements TableListener {
    */
   private void reconcileSyncTrackers() {
     List<LocalFeed> open =
-        feeds.allFeeds().stream()
-            .filter(local -> local.isOpen() && config.keeps(local.feed()))
-            .toList();
+        Lists.filter(feeds.allFeeds(), local -> local.isOpen() && config.keeps(local.feed()));
     feedSyncs.values().removeIf(each -> !open.contains(each.localFeed()));
     for (LocalFeed local : open) {
       if (mayWrite(local) && !feedSyncs.containsKey(local.feed())) {
@@ -435,15 +434,18 @@ public final class StandbySyncScheduler implements TableListener {
   /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
   public @Nullable Warning syncLagWarning() {
     long now = runtime.nanoTime();
-    String paused =
-        feedSyncs.values().stream()
-            .flatMap(
-                each ->
-                    explainWhySyncIsBehind(each, now).map(why -> each.feed() + ": " + why).stream())
-            .collect(Collectors.joining("; "));
+    List<String> paused =
+        Lists.map(
+            feedSyncs.values(),
+            each ->
+                explainWhySyncIsBehind(each, now)
+                    .map(why -> each.feed() + ": " + why)
+                    .orElse(null));
     return paused.isEmpty()
         ? null
         : PoundWarning.NOT_KEPT_CURRENT.createWarning(
-            "The standby sync on this member is paused or incomplete (" + paused + ").");
+            "The standby sync on this member is paused or incomplete ("
+                + String.join("; ", paused)
+                + ").");
   }
 }

@@ -1,7 +1,7 @@
 package io.ssyncd.node.health;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
@@ -114,7 +114,11 @@ public final class Health {
     unrestorableRecords = new UnrestorableRecordsCheck(config, context.table(), feeds);
     track =
         new TrackFileUpdater(
-            runtime, host.files(), config, context.maintenanceMode(), context.threads().trackFileWriter());
+            runtime,
+            host.files(),
+            config,
+            context.maintenanceMode(),
+            context.threads().trackFileWriter());
     marker =
         new StandbyRunsProxiesMarkerFile(
             config.dataDirectory(), context.threads().persistence()::execute);
@@ -296,8 +300,9 @@ public final class Health {
   private boolean appearsToServe(MemberReadiness own) {
     return promotion.snapshot().state() == NodeState.INGESTING
         && !probeMonitor.isFailing()
-        && own.resourcesWithProblems().values().stream()
-            .noneMatch(problem -> problem.impact() == Readiness.Impact.OUTAGE);
+        && !Lists.any(
+            own.resourcesWithProblems().values(),
+            problem -> problem.impact() == Readiness.Impact.OUTAGE);
   }
 
   private static void addResourceIfNotReady(
@@ -356,11 +361,10 @@ public final class Health {
    */
   private Readiness readinessOfClusterConnectivity() {
     List<String> unreachable =
-        context.raft().members().stream()
-            .filter(member -> member.voter() && !member.reachable())
-            .map(LogMember::name)
-            .filter(name -> !name.equals(config.name()))
-            .toList();
+        Lists.map(
+            context.raft().members(),
+            member -> member.voter() && !member.reachable() ? member.name() : null);
+    unreachable.remove(config.name());
     if (!unreachable.isEmpty()) {
       return Readiness.unavailable("the member cannot reach " + String.join(", ", unreachable));
     }

@@ -5,6 +5,7 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
@@ -216,10 +217,12 @@ final class FactCollector {
     LocalVipMonitor monitor = cluster.vipMonitor();
     VipWatch vip = monitor.vipWatch();
     List<Facts.Peer> peers =
-        cluster.members().listMembers().stream()
-            .filter(known -> !known.name().equals(settings.self()))
-            .map(known -> describe(known, readiness.apply(known)))
-            .toList();
+        Lists.map(
+            cluster.members().listMembers(),
+            known ->
+                known.name().equals(settings.self())
+                    ? null
+                    : describe(known, readiness.apply(known)));
     return new Facts(
         new Facts.Raft(
             leads,

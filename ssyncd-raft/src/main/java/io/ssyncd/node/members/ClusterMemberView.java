@@ -5,6 +5,8 @@ import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.LastResult;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
@@ -26,7 +28,6 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -64,12 +65,18 @@ public final class ClusterMemberView {
   private final String self;
   private final Duration statusMaxAge;
   private final Duration clockLimit;
+
+  /** The newest sample comes first. */
   private final Deque<CommitIndexSample> samples = new ArrayDeque<>();
+
   private @Nullable String lastLeader;
   private long ledNanos;
 
   /** Each member's last status message, which is decoded again only when its bytes change. */
   private final Map<String, MemberInfo> lastDecoded = new ConcurrentHashMap<>();
+
+  private final LastResult<List<LogMember>, List<MemberInfo>> decodedMembers =
+      new LastResult<>(this::withStatusMessages);
 
   private record CommitIndexSample(long atNanos, long index) {}
 
@@ -156,10 +163,10 @@ public final class ClusterMemberView {
   /** Records the current commit index and leader. Call several times a second. */
   public synchronized void trackCommitIndexAndLeader(LogStatus status) {
     if (samples.size() == SAMPLES) {
-      samples.removeFirst();
+      samples.removeLast();
     }
     long now = runtime.nanoTime();
-    samples.addLast(new CommitIndexSample(now, status.commitIndex()));
+    samples.addFirst(new CommitIndexSample(now, status.commitIndex()));
     if (status.leader() != null && !status.leader().equals(self)) {
       lastLeader = status.leader();
       ledNanos = now;
@@ -177,14 +184,18 @@ public final class ClusterMemberView {
 
   /** Returns all members, including this one, with their latest status messages. */
   public List<MemberInfo> listMembers() {
+    return decodedMembers.of(List.copyOf(raft.members()));
+  }
+
+  private List<MemberInfo> withStatusMessages(List<LogMember> members) {
     List<MemberInfo> all = new ArrayList<>();
-    for (LogMember member : raft.members()) {
+    for (LogMember member : members) {
       all.add(withStatusMessage(member));
     }
     if (lastDecoded.size() > all.size()) {
       lastDecoded.clear(); // A member was removed.
     }
-    return all;
+    return List.copyOf(all);
   }
 
   private MemberInfo withStatusMessage(LogMember member) {
@@ -198,10 +209,12 @@ public final class ClusterMemberView {
   }
 
   public Optional<MemberInfo> find(@Nullable String name) {
-    return raft.members().stream()
-        .filter(member -> member.name().equals(name))
-        .findFirst()
-        .map(this::withStatusMessage);
+    for (MemberInfo known : listMembers()) {
+      if (known.name().equals(name)) {
+        return Optional.of(known);
+      }
+    }
+    return Optional.empty();
   }
 
   /**
@@ -234,7 +247,7 @@ public final class ClusterMemberView {
 
   private Map<String, MemberReadiness> readinessByMember(
       List<MemberInfo> all, MemberReadiness own) {
-    boolean allReachable = all.stream().allMatch(known -> known.member().reachable());
+    boolean allReachable = !Lists.any(all, known -> !known.member().reachable());
     Map<String, MemberReadiness> readiness = new TreeMap<>();
     for (MemberInfo known : all) {
       if (known.name().equals(self) || known.member().reachable()) {
@@ -396,12 +409,7 @@ public final class ClusterMemberView {
    * reported.
    */
   public @Nullable NodeState state(String member) {
-    return listMembers().stream()
-        .filter(known -> known.member().name().equals(member))
-        .map(ClusterMemberView::promotionStateIfReachable)
-        .filter(Objects::nonNull)
-        .findFirst()
-        .orElse(null);
+    return find(member).map(ClusterMemberView::promotionStateIfReachable).orElse(null);
   }
 
   /**
@@ -435,11 +443,8 @@ public final class ClusterMemberView {
 
   /** Returns the leader's encoded list of backends that operators enabled or disabled, by farm. */
   public SortedMap<String, Bytes> backendStatesByFarm(@Nullable String leader) {
-    return listMembers().stream()
-        .filter(known -> known.member().name().equals(leader))
+    return find(leader)
         .map(MemberInfo::statusMessage)
-        .filter(Objects::nonNull)
-        .findFirst()
         .map(MemberStatusMessage::maintenance)
         .orElseGet(Collections::emptySortedMap);
   }
@@ -492,13 +497,12 @@ public final class ClusterMemberView {
 
   private synchronized long pastCommitIndex(Duration timeAgo) {
     long then = runtime.nanoTime() - timeAgo.toNanos();
-    long index = 0;
     for (CommitIndexSample sample : samples) {
       if (sample.atNanos() - then <= 0) {
-        index = sample.index();
+        return sample.index();
       }
     }
-    return index;
+    return 0;
   }
 
   /**
@@ -511,12 +515,14 @@ public final class ClusterMemberView {
    */
   private synchronized long replicationLagMs(long memberAppliedIndex, Duration toleratedStatusAge) {
     long now = runtime.nanoTime();
+    long committedNanos = now;
     for (CommitIndexSample sample : samples) {
-      if (sample.index() > memberAppliedIndex) {
-        return Math.max(0, (now - sample.atNanos() - toleratedStatusAge.toNanos()) / 1_000_000);
+      if (sample.index() <= memberAppliedIndex) {
+        break;
       }
+      committedNanos = sample.atNanos();
     }
-    return 0;
+    return Math.max(0, (now - committedNanos - toleratedStatusAge.toNanos()) / 1_000_000);
   }
 
   /** Returns whether every member is reachable and has no replication lag. */

@@ -1,5 +1,6 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.DigestReport.Member;
 import io.ssyncd.node.DigestReport.Result;
@@ -102,15 +103,14 @@ final class DigestComparison {
       List<ReportedDigest> voters,
       long appliedIndex,
       List<TableMark> ownMarks) {
-    long index =
-        voters.stream()
-            .map(ReportedDigest::markIndex)
-            .filter(each -> findMajorityDigest(voters, each) != null)
-            .findAny()
-            .orElse(0L);
+    MemberStatusMessage.StateDigest majority = findMajorityDigest(voters);
+    if (majority == null) {
+      return wasOutvoted;
+    }
+    long index = majority.index();
     for (TableMark own : ownMarks) {
       if (own.index() == index) {
-        return !own.digest().equals(findMajorityDigest(voters, index));
+        return !own.digest().equals(majority.digest());
       }
     }
     boolean forgotten = !ownMarks.isEmpty() && index < ownMarks.get(0).index();
@@ -118,16 +118,21 @@ final class DigestComparison {
     return skipped || wasOutvoted;
   }
 
-  private static @Nullable String findMajorityDigest(List<ReportedDigest> voters, long index) {
-    List<String> digests =
-        voters.stream()
-            .filter(each -> hasDigestAtLogIndex(each, index))
-            .map(each -> requireStateDigest(each).digest())
-            .toList();
-    return digests.stream()
-        .filter(each -> Collections.frequency(digests, each) > voters.size() / 2)
-        .findAny()
-        .orElse(null);
+  private static MemberStatusMessage.@Nullable StateDigest findMajorityDigest(
+      List<ReportedDigest> voters) {
+    for (ReportedDigest voter : voters) {
+      MemberStatusMessage.StateDigest mark = voter.stateDigest();
+      if (mark != null
+          && Lists.sum(voters, each -> agreesWith(each, mark) ? 1 : 0) > voters.size() / 2) {
+        return mark;
+      }
+    }
+    return null;
+  }
+
+  private static boolean agreesWith(ReportedDigest voter, MemberStatusMessage.StateDigest mark) {
+    return hasDigestAtLogIndex(voter, mark.index())
+        && requireStateDigest(voter).digest().equals(mark.digest());
   }
 
   private static long chooseLogIndexToCompare(List<ReportedDigest> reports, long minIndex) {
@@ -238,8 +243,8 @@ final class DigestComparison {
 
   /** Returns whether the member's digest differs from the majority's. */
   static boolean hasDiverged(DigestReport report, String member) {
-    return report.members().stream()
-        .anyMatch(each -> each.name().equals(member) && each.result() == Result.DIFFERS);
+    return Lists.any(
+        report.members(), each -> each.name().equals(member) && each.result() == Result.DIFFERS);
   }
 
   /**

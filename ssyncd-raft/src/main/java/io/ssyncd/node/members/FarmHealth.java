@@ -1,10 +1,10 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
 import java.util.Collections;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 
@@ -116,9 +116,6 @@ public record FarmHealth(SortedMap<String, FarmProblemType> problems) {
   }
 
   public List<String> farmsWithProblem(FarmProblemType problem) {
-    return problems.entrySet().stream()
-        .filter(farm -> farm.getValue() == problem)
-        .map(Map.Entry::getKey)
-        .toList();
+    return Lists.filter(problems.keySet(), farm -> problems.get(farm) == problem);
   }
 }

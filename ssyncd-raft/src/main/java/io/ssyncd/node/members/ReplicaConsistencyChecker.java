@@ -6,6 +6,8 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.LastResult;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.file.AtomicFile.FsyncMode;
@@ -15,6 +17,8 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.members.DigestComparison.ReportedDigest;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.ClusterWarning;
@@ -67,6 +71,12 @@ public final class ReplicaConsistencyChecker {
 
   private final Executor diskThread;
   private final Consumer<Boolean> onOutvotedChanged;
+  private final LastResult<List<MemberInfo>, List<ReportedDigest>> reports =
+      new LastResult<>(ReplicaConsistencyChecker::reportsOf);
+  private final LastResult<List<MemberInfo>, List<ReportedDigest>> reportsOfVoters =
+      new LastResult<>(all -> reportsOf(Lists.filter(all, known -> known.member().voter())));
+  private final LastResult<List<ReportedDigest>, DigestReport> comparison =
+      new LastResult<>(all -> DigestComparison.of(all, 0));
   private volatile DigestReport latestReport = DigestComparison.of(List.of(), 0);
   private long markedNanos;
   private long lastMarkIndex;
@@ -127,19 +137,27 @@ public final class ReplicaConsistencyChecker {
   }
 
   private DigestReport compareLastReportedDigests(long minLogIndex) {
-    return DigestComparison.of(
-        members.listMembers().stream().map(ReplicaConsistencyChecker::reportOf).toList(),
-        minLogIndex);
+    return DigestComparison.of(reportsOf(members.listMembers()), minLogIndex);
   }
 
-  private static DigestComparison.ReportedDigest reportOf(ClusterMemberView.MemberInfo known) {
+  /** Limits the applied indexes to the newest mark, so that the reports change only with a mark. */
+  private static List<ReportedDigest> reportsOf(List<MemberInfo> all) {
+    long newestMark = 0;
+    for (MemberInfo known : all) {
+      newestMark = Math.max(newestMark, reportOf(known, 0).markIndex());
+    }
+    long maxIndex = newestMark;
+    return Lists.map(all, known -> reportOf(known, maxIndex));
+  }
+
+  private static ReportedDigest reportOf(MemberInfo known, long maxIndex) {
     MemberStatusMessage status = known.statusMessage();
-    return new DigestComparison.ReportedDigest(
+    return new ReportedDigest(
         known.name(),
         known.member().reachable(),
         known.member().role() == Role.LEADER,
         status == null ? null : status.stateDigest(),
-        appliedIndexOf(status));
+        Math.min(maxIndex, appliedIndexOf(status)));
   }
 
   /**
@@ -203,11 +221,7 @@ public final class ReplicaConsistencyChecker {
   }
 
   private void updateOutvoted(long appliedIndex, List<TableMark> marks) {
-    List<DigestComparison.ReportedDigest> voters =
-        members.listMembers().stream()
-            .filter(known -> known.member().voter())
-            .map(ReplicaConsistencyChecker::reportOf)
-            .toList();
+    List<ReportedDigest> voters = reportsOfVoters.of(members.listMembers());
     boolean now = DigestComparison.isOutvoted(outvoted, voters, appliedIndex, marks);
     if (now != outvoted) {
       diskThread.execute(() -> storeOutvoted(now));
@@ -246,11 +260,12 @@ public final class ReplicaConsistencyChecker {
    */
   private DigestReport refreshDigestReport() {
     DigestReport before = latestReport;
-    DigestReport now = compareLastReportedDigests(0);
+    DigestReport now = comparison.of(reports.of(members.listMembers()));
     boolean settled =
-        now.members().stream()
-            .filter(member -> DigestComparison.hasDiverged(before, member.name()))
-            .noneMatch(member -> member.result() == DigestReport.Result.BEHIND);
+        !before.differs()
+            || now.members().stream()
+                .filter(member -> DigestComparison.hasDiverged(before, member.name()))
+                .noneMatch(member -> member.result() == DigestReport.Result.BEHIND);
     if (now.differs() || settled) {
       latestReport = now;
     }

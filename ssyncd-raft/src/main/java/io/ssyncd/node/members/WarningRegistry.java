@@ -1,5 +1,6 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
@@ -13,10 +14,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -78,7 +79,7 @@ public final class WarningRegistry {
 
   /** Like {@link #addAll}, for a source that returns one warning or null. */
   public void add(Section section, Supplier<@Nullable Warning> source) {
-    addAll(section, () -> Stream.ofNullable(source.get()).toList());
+    addAll(section, () -> Optional.ofNullable(source.get()).map(List::of).orElse(List.of()));
   }
 
   /**
@@ -93,14 +94,9 @@ public final class WarningRegistry {
     polls.add(
         () -> {
           List<T> found = check.get();
-          confirmed.set(found.stream().filter(previous.getAndSet(found)::contains).toList());
+          confirmed.set(Lists.filter(found, previous.getAndSet(found)::contains));
         });
-    addAll(
-        section,
-        () ->
-            Objects.requireNonNull(confirmed.get()).stream()
-                .flatMap(each -> Stream.ofNullable(describe.apply(each)))
-                .toList());
+    addAll(section, () -> Lists.map(Objects.requireNonNull(confirmed.get()), describe));
   }
 
   void poll() {
@@ -109,13 +105,9 @@ public final class WarningRegistry {
 
   /** Returns the given warnings, followed by those of all sources. Thread-safe. */
   public List<Warning> collect(List<Warning> first) {
-    return Stream.concat(
-            first.stream(),
-            sources.values().stream()
-                .flatMap(List::stream)
-                .flatMap(source -> source.get().stream()))
-        .map(each -> WarningSubjectNames.withDefaultMemberAndSubject(each, self))
-        .toList();
+    List<Warning> all = new ArrayList<>(first);
+    sources.values().forEach(section -> section.forEach(source -> all.addAll(source.get())));
+    return Lists.map(all, each -> WarningSubjectNames.withDefaultMemberAndSubject(each, self));
   }
 
   /**
@@ -162,6 +154,9 @@ public final class WarningRegistry {
   }
 
   void sample(List<Warning> ownWarnings, Runnable onChange) {
+    if (ownWarnings.isEmpty() && samplesByFault.isEmpty()) {
+      return;
+    }
     List<FaultReport.Fault> faults = FaultReport.faultsAmong(ownWarnings);
     Map<List<String>, Integer> samples = new HashMap<>();
     for (FaultReport.Fault fault : faults) {
@@ -187,8 +182,7 @@ public final class WarningRegistry {
   public void logReadinessChanges(Map<String, MemberReadiness> members) {
     // A member that is missing from the map is unreachable. Log that at info level only, because
     // the loss of the leader already has its own warning.
-    loggedReadiness.keySet().stream()
-        .filter(member -> !members.containsKey(member))
+    Lists.filter(loggedReadiness.keySet(), member -> !members.containsKey(member))
         .forEach(member -> log.info("This member has lost contact with {}.", member));
     loggedReadiness.keySet().retainAll(members.keySet());
     members.forEach(this::logReadinessChanges);
@@ -196,6 +190,9 @@ public final class WarningRegistry {
 
   private void logReadinessChanges(String member, MemberReadiness currentReadiness) {
     MemberReadiness before = loggedReadiness.put(member, currentReadiness);
+    if (currentReadiness.equals(before)) {
+      return;
+    }
     currentReadiness
         .resourcesWithProblems()
         .forEach(

@@ -13,6 +13,7 @@ import static io.ssyncd.node.vip.TrackFile.NOT_READY;
 import static io.ssyncd.node.vip.TrackFile.READY;
 import static io.ssyncd.node.vip.TrackFile.STANDING_BY;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
@@ -739,7 +740,7 @@ public final class LeadershipPolicy {
     }
 
     private boolean anyPeer(Predicate<Peer> filter) {
-      return facts.peers().stream().anyMatch(filter);
+      return Lists.any(facts.peers(), filter);
     }
 
     private boolean lacksData() {

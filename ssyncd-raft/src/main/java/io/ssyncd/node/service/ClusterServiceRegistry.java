@@ -5,6 +5,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Readiness;
@@ -121,7 +122,7 @@ public final class ClusterServiceRegistry {
    * behind. The result is the sum of {@link ClusterService#lag} over all services.
    */
   public long totalReplicationLagOf(String member) {
-    return services.values().stream().mapToLong(service -> service.lag(member)).sum();
+    return Lists.sum(services.values(), service -> service.lag(member));
   }
 
   /** Notifies each service that is an {@link OutvotedListener}. */

@@ -5,6 +5,7 @@ import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.NodeConfig;
@@ -38,13 +39,10 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.table.SessionTable;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Assembles a {@link NodeStatus} from the member's components. Thread-safe; never blocks. */
@@ -221,11 +219,10 @@ final class NodeStatusAssembler {
    * listed. Other kinds are listed if they are enabled on this host or have records.
    */
   private List<Kind> recordKindsToListInStatus() {
-    Set<Kind> live =
-        feeds.allFeeds().stream().map(local -> local.feed().kind()).collect(Collectors.toSet());
-    return Arrays.stream(Kind.values())
-        .filter(kind -> kind.isReadByAll() || live.contains(kind) || table.count(kind) > 0)
-        .toList();
+    List<Kind> live = Lists.map(feeds.allFeeds(), local -> local.feed().kind());
+    return Lists.filter(
+        List.of(Kind.values()),
+        kind -> kind.isReadByAll() || live.contains(kind) || table.count(kind) > 0);
   }
 
   /** Derives the first warnings from the values that the status shows, so that both agree. */
@@ -346,7 +343,7 @@ final class NodeStatusAssembler {
 
   private void addWarningIfOnlyTwoVoters(List<Warning> warnings) {
     String code = ClusterWarning.TWO_NODES.code();
-    if (raft.members().stream().filter(LogMember::voter).count() == 2
+    if (Lists.filter(raft.members(), LogMember::voter).size() == 2
         && warnings.stream().noneMatch(warning -> warning.code().equals(code))) {
       warnings.add(
           ClusterWarning.TWO_NODES.createWarning(

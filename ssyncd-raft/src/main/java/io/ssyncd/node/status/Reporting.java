@@ -3,6 +3,7 @@ package io.ssyncd.node.status;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.LeaderChange;
 import io.ssyncd.node.MemberReadiness;
@@ -46,9 +47,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.StringJoiner;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -181,14 +181,12 @@ public final class Reporting {
 
   /** Logs membership problems once per change. The status output shows them continuously. */
   public void logMembershipChanges() {
-    String now =
-        Stream.concat(
-                Optional.ofNullable(context.raft().outside()).stream(),
-                membershipMismatchWarning().map(Warning::text).stream())
-            .collect(Collectors.joining("; "));
+    StringJoiner now = new StringJoiner("; ");
+    Optional.ofNullable(raft.outside()).ifPresent(now::add);
+    membershipMismatchWarning().map(Warning::text).ifPresent(now::add);
     warnings.logChange(
         ClusterWarning.MEMBERS_DIFFER,
-        now,
+        now.toString(),
         "This member belongs to the cluster, and "
             + context.config().log().audience().choose("ssyncd.conf", "members(...)")
             + " lists the same members.");
@@ -280,6 +278,9 @@ public final class Reporting {
   }
 
   private synchronized void publish(MemberStatusMessage message) {
+    if (message.equals(last)) {
+      return;
+    }
     last = message;
     byte[] encoded = MemberStatusCodec.encode(message);
     if (!Arrays.equals(encoded, published)) {
@@ -289,11 +290,12 @@ public final class Reporting {
   }
 
   private Set<String> availableHostFeatures() {
-    return feeds.allFeeds().stream()
-        .flatMap(local -> local.optionalHostFeatures().entrySet().stream())
-        .filter(Map.Entry::getValue)
-        .map(Map.Entry::getKey)
-        .collect(Collectors.toSet());
+    Set<String> available = new HashSet<>();
+    for (LocalFeed local : feeds.allFeeds()) {
+      Map<String, Boolean> features = local.optionalHostFeatures();
+      available.addAll(Lists.filter(features.keySet(), name -> features.getOrDefault(name, false)));
+    }
+    return available;
   }
 
   private SortedMap<String, String> configurationDigests() {

@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.peer.ClientPorts;
@@ -89,7 +90,7 @@ final class Guard {
       // An IPv6 address has several spellings. The brackets rule out a DNS lookup.
       return address.contains(":")
           ? vips.contains(InetAddress.getByName("[" + address + "]"))
-          : vips.stream().anyMatch(vip -> vip.getHostAddress().equals(address));
+          : Lists.any(vips, vip -> vip.getHostAddress().equals(address));
     } catch (UnknownHostException e) {
       log.debug("The guard's address is invalid.", e);
       return false;

@@ -1,10 +1,12 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.VipWarning;
 import io.ssyncd.node.warning.WarningField;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -46,11 +48,14 @@ public record KeepalivedAgreement(List<Member> members) {
 
   /** Returns a reachable member, other than the named one, whose keepalived is running. */
   public Optional<String> findPeerWithKeepalived(String name) {
-    return members.stream()
-        .filter(member -> member.reachable() && member.report().running())
-        .map(Member::name)
-        .filter(other -> !other.equals(name))
-        .min(Comparator.naturalOrder());
+    List<String> peers =
+        Lists.map(
+            members,
+            each ->
+                each.reachable() && each.report().running() && !each.name().equals(name)
+                    ? each.name()
+                    : null);
+    return peers.isEmpty() ? Optional.empty() : Optional.of(Collections.min(peers));
   }
 
   VrrpCheck.Cluster clusterSeenBy(String name) {
@@ -112,12 +117,14 @@ public record KeepalivedAgreement(List<Member> members) {
   }
 
   public Readiness readinessOf(String name) {
-    return members.stream()
-        .filter(member -> member.name().equals(name) && !isServing(member))
-        .flatMap(member -> describeDifference(member).stream())
-        .map(difference -> Readiness.notReady("keepalived has " + difference))
-        .findFirst()
-        .orElse(Readiness.READY);
+    for (Member member : members) {
+      Optional<String> difference =
+          member.name().equals(name) ? describeDifference(member) : Optional.empty();
+      if (difference.isPresent() && !isServing(member)) {
+        return Readiness.notReady("keepalived has " + difference.get());
+      }
+    }
+    return Readiness.READY;
   }
 
   private boolean isServing(Member member) {
@@ -128,7 +135,7 @@ public record KeepalivedAgreement(List<Member> members) {
 
   public List<Warning> warnings() {
     List<Warning> warnings = new ArrayList<>();
-    for (Member member : members.stream().filter(Member::reachable).toList()) {
+    for (Member member : Lists.filter(members, Member::reachable)) {
       String keepalived = "keepalived on " + member.name();
       var field = WarningField.MEMBER.withValue(member.name());
       describeDifference(member)
@@ -177,8 +184,11 @@ public record KeepalivedAgreement(List<Member> members) {
 
   private Optional<String> describeDifference(Member member) {
     String own = member.report().summary();
+    if (own == null || countAgreeing(member) == members.size()) {
+      return Optional.empty();
+    }
     return members.stream()
-        .filter(each -> own != null && each.report().summary() != null)
+        .filter(each -> each.report().summary() != null)
         .max(
             Comparator.comparingLong(this::countAgreeing)
                 .thenComparing(each -> each.reachable() && each.holdsVip())
@@ -191,8 +201,7 @@ public record KeepalivedAgreement(List<Member> members) {
   }
 
   private long countAgreeing(Member member) {
-    return members.stream()
-        .filter(each -> Objects.equals(each.report().summary(), member.report().summary()))
-        .count();
+    String own = member.report().summary();
+    return Lists.sum(members, each -> Objects.equals(each.report().summary(), own) ? 1 : 0);
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.collect.Lists;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.util.List;
@@ -86,6 +87,9 @@ final class KeepalivedHealthProbe {
       throws IOException {
     List<HostInterface> all =
         verdict == null && addresses.isEmpty() ? List.of() : host.interfaces();
+    if (!Lists.any(all, each -> !each.up())) {
+      return Optional.empty();
+    }
     if (verdict != null) {
       List<HostInterface> down = all.stream().filter(each -> !each.up()).toList();
       Set<Set<String>> groups = verdict.deviceGroups();

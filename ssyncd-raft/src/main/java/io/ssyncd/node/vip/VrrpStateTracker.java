@@ -2,6 +2,7 @@ package io.ssyncd.node.vip;
 
 import io.ssyncd.log.MinuteRation;
 import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.HashMap;
@@ -167,10 +168,12 @@ final class VrrpStateTracker {
   }
 
   private <T> List<T> ofVipInstances(Map<String, T> byInstance) {
-    return byInstance.entrySet().stream()
-        .filter(each -> vipInstances.isEmpty() || vipInstances.contains(each.getKey()))
-        .map(Map.Entry::getValue)
-        .toList();
+    return Lists.map(
+        byInstance.entrySet(),
+        each ->
+            vipInstances.isEmpty() || vipInstances.contains(each.getKey())
+                ? each.getValue()
+                : null);
   }
 
   /**

@@ -334,7 +334,7 @@ final class MemberLog implements ReplicatedLog {
       changed |= updateDescription(site.hosts.get(i), peers[i]);
     }
     if (changed) {
-      members = Arrays.stream(peers).map(peer -> peer.described).toList();
+      members = List.copyOf(Arrays.stream(peers).map(peer -> peer.described).toList());
     }
     return members;
   }

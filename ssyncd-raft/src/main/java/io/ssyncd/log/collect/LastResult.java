@@ -1,4 +1,4 @@
-package io.ssyncd.log.concurrent;
+package io.ssyncd.log.collect;
 
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;

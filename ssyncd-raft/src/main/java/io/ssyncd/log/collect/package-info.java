@@ -1,0 +1,5 @@
+/** Internal helpers that keep a member's periodic checks cheap. */
+@NullMarked
+package io.ssyncd.log.collect;
+
+import org.jspecify.annotations.NullMarked;
