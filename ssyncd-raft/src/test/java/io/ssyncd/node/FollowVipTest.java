@@ -6,6 +6,7 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.net.InetAddresses;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.vip.NotifyFifoTest;
 import io.ssyncd.node.vip.VipWatch;
@@ -32,6 +33,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * interface addresses.
  */
 class FollowVipTest {
+  private static final InetAddress VIP = InetAddresses.forString("10.99.0.1");
+
   @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
@@ -52,12 +55,9 @@ class FollowVipTest {
   }
 
   /** Replaces the unstarted cluster, because a read from a FIFO would stop the simulation. */
-  private void useRealTime() {
+  private void startWithNotifyFifos() throws Exception {
     cluster = new TestCluster(directory, "a", "b", "c");
     cluster.follow = true;
-  }
-
-  private void startWithNotifyFifos() throws Exception {
     cluster.usesNotifyFifo = true;
     for (String name : List.of("a", "b", "c")) {
       Path fifo = cluster.fifo(name).orElseThrow();
@@ -76,7 +76,6 @@ class FollowVipTest {
   @Tag("node")
   @Tag("short")
   void memberInVrrpMasterStateBecomesLeader() throws Exception {
-    useRealTime();
     startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
@@ -97,17 +96,16 @@ class FollowVipTest {
    * request failed and was retried only five seconds later.
    */
   @Test
-  @Tag("node")
   void retriesFailedLeadershipTransferToVipHolderPromptly() throws Exception {
-    useRealTime();
+    cluster.vip = List.of(VIP);
     cluster.transferPause = Duration.ofMinutes(10);
-    startWithNotifyFifos();
+    cluster.startAll();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     cluster.log.refuseTransfers(true);
-    sendKeepalivedState("b", "MASTER");
+    cluster.addresses.get("b").add(VIP);
     // Both the current leader and the VIP holder request the leadership transfer.
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.log.transfers().size() >= 2);
+    time.awaitThat(() -> cluster.log.transfers().size() >= 2);
     cluster.log.refuseTransfers(false);
     cluster.awaitState("b", NodeState.INGESTING);
   }
@@ -115,7 +113,6 @@ class FollowVipTest {
   @Test
   @Tag("node")
   void leadershipFollowsVipAfterVrrpFault() throws Exception {
-    useRealTime();
     startWithNotifyFifos();
     sendKeepalivedState("a", "MASTER");
     cluster.electAndAwaitIngest("a");
@@ -127,26 +124,25 @@ class FollowVipTest {
   }
 
   @Test
-  @Tag("node")
   void leadershipStopsFollowingFlappingVip() throws Exception {
-    useRealTime();
+    cluster.vip = List.of(VIP);
     cluster.holdDown = Duration.ofMinutes(5);
-    startWithNotifyFifos();
-    sendKeepalivedState("a", "MASTER");
+    cluster.startAll();
+    cluster.addresses.get("a").add(VIP);
     cluster.electAndAwaitIngest("a");
-    sendKeepalivedState("a", "BACKUP");
-    sendKeepalivedState("b", "MASTER");
+    cluster.addresses.get("a").clear();
+    cluster.addresses.get("b").add(VIP);
     cluster.awaitState("b", NodeState.INGESTING);
-    sendKeepalivedState("b", "BACKUP");
+    cluster.addresses.get("b").clear();
     // Leadership has followed the VIP once. It follows again only after the VIP has stayed on one
     // host for the hold-down time.
     for (int i = 0; i < 3; i++) {
-      sendKeepalivedState("a", "BACKUP");
-      await().atMost(AWAIT_TIMEOUT).until(() -> vipLocation("a").equals("elsewhere"));
-      sendKeepalivedState("a", "MASTER");
-      await().atMost(AWAIT_TIMEOUT).until(() -> vipLocation("a").equals("here"));
+      cluster.addresses.get("a").clear();
+      time.awaitThat(() -> vipLocation("a").equals("elsewhere"));
+      cluster.addresses.get("a").add(VIP);
+      time.awaitThat(() -> vipLocation("a").equals("here"));
     }
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_FLAPS));
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_FLAPS));
     assertThat(cluster.log.leader()).isEqualTo("b");
     assertThat(cluster.log.transfers()).containsOnly("b");
   }
@@ -168,13 +164,12 @@ class FollowVipTest {
 
   @Test
   void leadershipFollowsVipOnLocalInterface() throws Exception {
-    InetAddress address = InetAddress.getByName("10.99.0.1");
-    cluster.vip = List.of(address);
+    cluster.vip = List.of(VIP);
     cluster.startAll();
-    cluster.addresses.get("a").add(address);
+    cluster.addresses.get("a").add(VIP);
     cluster.electAndAwaitIngest("a");
     cluster.addresses.get("a").clear();
-    cluster.addresses.get("b").add(address);
+    cluster.addresses.get("b").add(VIP);
     cluster.awaitState("b", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsOnly("b");
   }
@@ -184,7 +179,7 @@ class FollowVipTest {
   void standbyThatNeverRanKeepalivedIsReportedWhileAnotherMemberRunsIt(boolean usesTrackFile)
       throws Exception {
     cluster.usesTrackFile = usesTrackFile;
-    AtomicBoolean running = startWithVipOnAAndKeepalivedOnB(InetAddress.getByName("10.99.0.1"));
+    AtomicBoolean running = startWithVipOnAAndKeepalivedOnB();
     awaitOwnRefusal("c", "keepalived is not running, although it runs on b");
     assertThat(ownRefusals("a")).as("the VIP holder").isEmpty();
 
@@ -197,23 +192,22 @@ class FollowVipTest {
 
   @Test
   void stoppedKeepalivedIsReportedWithoutAFifoUntilTheVipIsPlacedByHand() throws Exception {
-    InetAddress address = InetAddress.getByName("10.99.0.1");
     cluster.usesTrackFile = false;
-    AtomicBoolean running = startWithVipOnAAndKeepalivedOnB(address);
+    AtomicBoolean running = startWithVipOnAAndKeepalivedOnB();
     awaitOwnRefusal("c", "although it runs on b");
     running.set(false);
     awaitOwnRefusal("b", "keepalived is not running");
 
     cluster.addresses.get("a").clear();
-    cluster.addresses.get("b").add(address);
+    cluster.addresses.get("b").add(VIP);
     cluster.awaitState("b", NodeState.INGESTING);
     time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
   }
 
   /** Returns the switch that keeps b's keepalived running. */
-  private AtomicBoolean startWithVipOnAAndKeepalivedOnB(InetAddress address) throws Exception {
+  private AtomicBoolean startWithVipOnAAndKeepalivedOnB() throws Exception {
     AtomicBoolean running = new AtomicBoolean(true);
-    cluster.vip = List.of(address);
+    cluster.vip = List.of(VIP);
     cluster.network =
         name ->
             new VipWatch.HostNetworkState() {
@@ -229,7 +223,7 @@ class FollowVipTest {
                     : OptionalLong.empty();
               }
             };
-    cluster.addresses.get("a").add(address);
+    cluster.addresses.get("a").add(VIP);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     return running;
@@ -248,11 +242,10 @@ class FollowVipTest {
 
   @Test
   void formerLeaderChecksItsInterfacesBeforeItRequestsLeadershipAgain() throws Exception {
-    InetAddress address = InetAddress.getByName("10.99.0.1");
-    cluster.vip = List.of(address);
+    cluster.vip = List.of(VIP);
     cluster.holdDown = Duration.ofMinutes(5);
     cluster.vipPollInterval = Duration.ofMinutes(10);
-    cluster.addresses.get("a").add(address);
+    cluster.addresses.get("a").add(VIP);
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));

@@ -3,9 +3,9 @@ package io.ssyncd.node;
 import static io.ssyncd.node.TestCluster.AWAIT_TIMEOUT;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatNoException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
-import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.log.LogUnavailableException;
@@ -16,8 +16,8 @@ import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
+import io.ssyncd.node.runtime.VirtualTime;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -30,7 +30,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -41,18 +40,22 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests verified handovers and drills. A thread moves the VIP to the highest track value, as
- * keepalived would, and a server on the VIP responds as the current holder would.
+ * Tests verified handovers and drills. A loop moves the VIP to the highest track value, as
+ * keepalived would, and a server on the VIP responds as the current holder would. That server is
+ * real, and virtual time stands still while it responds.
  */
 @Tag("node")
+@Tag("short")
 class VerifiedHandoverTest {
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private TestCluster cluster;
   private HttpServer server;
-  private final NodeLoop keepalived = MemberRuntime.system().newLoop("keepalived");
+  private final NodeLoop keepalived = time.runtime().newLoop("keepalived");
   private final Set<String> ignoringTrackFile = ConcurrentHashMap.newKeySet();
   private final Set<String> failingOnVip = ConcurrentHashMap.newKeySet();
   private volatile String holder = "";
@@ -77,7 +80,7 @@ class VerifiedHandoverTest {
           exchange.close();
         });
     server.start();
-    cluster = new TestCluster(directory, names);
+    cluster = new TestCluster(time, directory, names);
     if (!probesPeriodically) {
       cluster.probeInterval = Duration.ofDays(1);
     }
@@ -92,12 +95,12 @@ class VerifiedHandoverTest {
     }
     cluster.services = name -> name.equals("a") ? servicesOfA : List.of();
     cluster.startAll();
-    keepalived.scheduleRepeating(Duration.ofMillis(10), () -> moveVip(vip));
+    keepalived.scheduleRepeating(Duration.ofMillis(50), () -> moveVip(vip));
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
     for (String name : names) {
-      awaitThat(
+      time.awaitThat(
           () ->
               cluster.node(name).status().members().stream()
                   .allMatch(member -> member.state() != null));
@@ -142,10 +145,6 @@ class VerifiedHandoverTest {
     server.stop(0);
   }
 
-  private static void awaitThat(Callable<Boolean> condition) {
-    await().atMost(AWAIT_TIMEOUT).pollInterval(Duration.ofMillis(10)).until(condition);
-  }
-
   private HandoverReport switchTo(String member) throws Exception {
     return cluster.node(member).verifiedHandovers().handOver(member, step -> {});
   }
@@ -185,7 +184,7 @@ class VerifiedHandoverTest {
     assertServing("a");
     cluster.stop("b");
     cluster.start("b");
-    awaitThat(
+    time.awaitThat(
         () -> statusOf("b", "b").lastServed() != null && statusOf("c", "b").lastServed() != null);
   }
 
@@ -206,8 +205,8 @@ class VerifiedHandoverTest {
 
     cluster.stop("b");
     cluster.start("b");
-    awaitThat(() -> isMarked("b", "a") && isMarked("b", "b") && isMarked("b", "c"));
-    awaitThat(
+    time.awaitThat(() -> isMarked("b", "a") && isMarked("b", "b") && isMarked("b", "c"));
+    time.awaitThat(
         () -> cluster.node("b").verifiedHandovers().checkRetry("b").verdict() == Verdict.PROCEED);
     assertThat(statusOf("b", "b").lastServed()).isNull();
     assertThat(cluster.node("a").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.REFUSE);
@@ -216,7 +215,7 @@ class VerifiedHandoverTest {
     failingOnVip.clear();
     assertThat(switchTo("b").outcome()).isEqualTo(Outcome.PASSED);
     assertServing("b");
-    awaitThat(() -> !isMarked("b", "b") && !isMarked("b", "c"));
+    time.awaitThat(() -> !isMarked("b", "b") && !isMarked("b", "c"));
   }
 
   @Test
@@ -230,11 +229,11 @@ class VerifiedHandoverTest {
         .containsExactly(tuple(Outcome.FAILED, null), tuple(Outcome.SKIPPED, null));
     assertThat(cluster.log.transfers()).doesNotContain("c");
     assertServing("a");
-    awaitThat(() -> isMarked("b", "c"));
+    time.awaitThat(() -> isMarked("b", "c"));
 
     ignoringTrackFile.clear();
     assertThat(drillFrom("b").outcome()).isEqualTo(Outcome.PASSED);
-    awaitThat(() -> !isMarked("b", "c"));
+    time.awaitThat(() -> !isMarked("b", "c"));
   }
 
   @Test
@@ -253,7 +252,7 @@ class VerifiedHandoverTest {
 
     cluster.farmEndpoint("a").unreachable = true;
     cluster.farmEndpoint("a").readiness = Readiness.unavailable("the proxy is down");
-    awaitThat(() -> holder.equals("b"));
+    time.awaitThat(() -> holder.equals("b"));
   }
 
   @Test
@@ -281,10 +280,9 @@ class VerifiedHandoverTest {
     }
     assertThat(switchTo("c").outcome()).isEqualTo(Outcome.REFUSED);
     writes.complete(null);
-    await()
-        .atMost(AWAIT_TIMEOUT)
-        .ignoreExceptions()
-        .untilAsserted(cluster.node("a").verifiedHandovers()::requireIdle);
+    time.awaitAsserted(
+        () ->
+            assertThatNoException().isThrownBy(cluster.node("a").verifiedHandovers()::requireIdle));
     assertThat(cluster.log.transfers()).containsExactly("b", "a");
     assertServing("a");
   }
@@ -304,10 +302,11 @@ class VerifiedHandoverTest {
     start(true, "a", "b", "c");
     cluster.farmEndpoint("b").gate = new CompletableFuture<>();
     FutureTask<HandoverReport> drill = new FutureTask<>(() -> drillFrom("a"));
-    new Thread(drill).start();
+    time.runtime().start("drill", drill);
     cluster.awaitState("b", NodeState.WRITING);
     cluster.log.crash("b");
     cluster.log.elect("c");
+    time.awaitThat(drill::isDone);
     assertThat(drill.get().text())
         .contains("leadership moved to c", "a is serving again", "b could not be marked");
     assertServing("a");
@@ -317,7 +316,7 @@ class VerifiedHandoverTest {
   void aDrillReportsMissingSessionsAndSkipsAMemberInMaintenance() throws Exception {
     start(false, "a", "b", "c");
     cluster.node("b").takeOutOfService(true);
-    awaitThat(() -> statusOf("b", "a").readiness().isInMaintenance());
+    time.awaitThat(() -> statusOf("b", "a").readiness().isInMaintenance());
     cluster.farmEndpoint("c").refusal = Reason.TABLE_FULL;
     cluster.farmEndpoint("c").refusals = 1;
     HandoverReport report = drillFrom("a");
@@ -332,7 +331,7 @@ class VerifiedHandoverTest {
   void aDrillDoesNotHandOverToAStandbyWithAnotherFault() throws Exception {
     start(false, "a", "b", "c");
     cluster.farmEndpoint("b").readiness = Readiness.unavailable("the proxy is down");
-    awaitThat(
+    time.awaitThat(
         () -> cluster.node("a").verifiedHandovers().checkRetry("b").verdict() == Verdict.REFUSE);
     assertThat(drillFrom("a").text()).contains("did not take place", "the proxy is down");
     assertThat(cluster.log.transfers()).isEmpty();
@@ -384,7 +383,7 @@ class VerifiedHandoverTest {
     failingOnVip.add("c");
     // This makes the drill pause before it probes for c, so that a's probes can break just then.
     cluster.farmEndpoint("c").readiness = Readiness.unavailable("the proxy is down");
-    awaitThat(
+    time.awaitThat(
         () -> cluster.node("a").verifiedHandovers().checkRetry("c").verdict() == Verdict.REFUSE);
     HandoverReport report =
         cluster
@@ -411,7 +410,7 @@ class VerifiedHandoverTest {
     start(true, "a", "b", "w");
     failingOnVip.add("b");
     assertThat(switchTo("b").outcome()).isEqualTo(Outcome.FAILED);
-    awaitThat(() -> isMarked("b", "a"));
+    time.awaitThat(() -> isMarked("b", "a"));
 
     failingOnVip.add("a");
     HandoverReport drill = drillFrom("a");
@@ -420,18 +419,18 @@ class VerifiedHandoverTest {
     HandoverReport report = switchTo("b");
     assertThat(report.outcome()).as(report.text()).isEqualTo(Outcome.UNCHECKED);
     assertThat(report.text()).contains("unchecked", "stays not ready");
-    awaitThat(() -> isMarked("b", "b"));
+    time.awaitThat(() -> isMarked("b", "b"));
     assertThat(statusOf("b", "b").lastServed()).isNull();
 
     ignoringTrackFile.add("a");
     cluster.stop("a");
     cluster.log.elect("b");
-    awaitThat(() -> holder.equals("b") && "b".equals(cluster.node("b").status().leader()));
+    time.awaitThat(() -> holder.equals("b") && "b".equals(cluster.node("b").status().leader()));
     assertThat(switchTo("b").text()).contains("b stays not ready", "status 503");
     assertThat(isMarked("b", "b")).isTrue();
     failingOnVip.clear();
     assertThat(switchTo("b").outcome()).isEqualTo(Outcome.PASSED);
-    awaitThat(() -> !isMarked("b", "w"));
+    time.awaitThat(() -> !isMarked("b", "w"));
     assertServing("b");
   }
 
@@ -450,7 +449,7 @@ class VerifiedHandoverTest {
                   }
                 });
     assertThat(report.text()).contains("the handover back to a failed", "probe web failed");
-    awaitThat(() -> isMarked("a", "b") && holder.equals("b"));
+    time.awaitThat(() -> isMarked("a", "b") && holder.equals("b"));
   }
 
   @Test
@@ -463,7 +462,7 @@ class VerifiedHandoverTest {
     cluster.logs.get("b").rewriteNotice = VerifiedHandoverTest::asOlderRelease;
     cluster.farmEndpoint("a").putRecord(session("k2", 2));
     cluster.awaitSessionCountOnAll(2);
-    awaitThat(
+    time.awaitThat(
         () ->
             statusOf("b", "a").reachable()
                 && !statusOf("b", "a").readiness().reported()
@@ -501,12 +500,13 @@ class VerifiedHandoverTest {
     assertThat(cluster.node("c").verifiedHandovers().abort()).isFalse();
     cluster.farmEndpoint("b").gate = new CompletableFuture<>();
     FutureTask<HandoverReport> drill = new FutureTask<>(() -> drillFrom("a"));
-    new Thread(drill).start();
+    time.runtime().start("drill", drill);
     cluster.awaitState("b", NodeState.WRITING);
     assertThat(cluster.node("c").verifiedHandovers().abort()).isTrue();
-    cluster.node("c").transfer("c").get();
+    time.await(cluster.node("c").transfer("c"));
+    time.awaitThat(drill::isDone);
     assertThat(drill.get().text()).contains("--force");
-    awaitThat(() -> holder.equals("c"));
+    time.awaitThat(() -> holder.equals("c"));
     assertThat(cluster.log.transfers()).containsExactly("b", "c");
     assertThat(isMarked("b", "b")).isFalse();
   }
@@ -575,7 +575,7 @@ class VerifiedHandoverTest {
     cluster.stop("b");
     cluster.vip = List.of();
     cluster.start("b");
-    awaitThat(
+    time.awaitThat(
         () ->
             cluster.node("a").checkLeadershipTransfer("b").verdict() == Verdict.PROCEED
                 && statusOf("b", "a").reachable());
@@ -586,7 +586,7 @@ class VerifiedHandoverTest {
     assertThat(cluster.log.transfers()).isEmpty();
 
     cluster.log.elect("b");
-    awaitThat(() -> "b".equals(cluster.node("c").status().leader()));
+    time.awaitThat(() -> "b".equals(cluster.node("c").status().leader()));
     assertThat(drillFrom("c").outcome()).isEqualTo(Outcome.UNVERIFIABLE);
   }
 }

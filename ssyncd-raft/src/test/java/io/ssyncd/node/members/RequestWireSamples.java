@@ -13,6 +13,7 @@ import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.peer.ProposingEndpoint;
+import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
@@ -26,14 +27,11 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
-import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -53,13 +51,15 @@ final class RequestWireSamples {
   /** Returns the leader's responses in hexadecimal. */
   static Map<String, String> encodings() throws Exception {
     Path directory = Files.createTempDirectory("requests");
-    try (TestCluster cluster = new TestCluster(directory, "a", "b")) {
+    VirtualTime time = new VirtualTime();
+    try (TestCluster cluster = new TestCluster(time, directory, "a", "b")) {
       cluster.endpoints = name -> List.of(new EchoEndpoints());
       cluster.start("a");
       cluster.start("b");
       cluster.electAndAwaitIngest("a");
-      return collectResponses(cluster);
+      return collectResponses(time, cluster);
     } finally {
+      time.simulator().close();
       try (Stream<Path> files = Files.walk(directory)) {
         for (Path file : files.sorted(Comparator.reverseOrder()).toList()) {
           Files.delete(file);
@@ -68,52 +68,45 @@ final class RequestWireSamples {
     }
   }
 
-  private static Map<String, String> collectResponses(TestCluster cluster) throws Exception {
+  private static Map<String, String> collectResponses(VirtualTime time, TestCluster cluster)
+      throws Exception {
     HttpSession session = WireSamples.http("proposed");
     byte[] batch =
         EntryCodec.encode(new Entry.Batch("-", 1, 1, List.of(new Mutation.Put(session))));
     long before = cluster.node("a").table().appliedIndex();
     Bytes index =
-        ask(cluster, ByteBuffer.allocate(1 + batch.length).put(PROPOSAL).put(batch).array());
+        ask(time, cluster, ByteBuffer.allocate(1 + batch.length).put(PROPOSAL).put(batch).array());
     assertThat(ByteBuffer.wrap(index.toArray()).getLong())
         .isBetween(before + 1, cluster.node("a").table().appliedIndex());
     assertThat(cluster.node("a").table().get(session.key())).isEqualTo(session);
-    assertThat(ask(cluster, new byte[] {PREPARATION})).isEqualTo(Bytes.EMPTY);
+    assertThat(ask(time, cluster, new byte[] {PREPARATION})).isEqualTo(Bytes.EMPTY);
 
     Map<String, String> responses = new TreeMap<>();
-    responses.put("response-endpoint", ask(cluster, new byte[] {ENDPOINT, 1, 42}).hex());
+    responses.put("response-endpoint", ask(time, cluster, new byte[] {ENDPOINT, 1, 42}).hex());
     for (String step : List.of("BEGIN", "OBSERVE", "PASS", "END")) {
-      responses.put("response-trial-" + step, ask(cluster, message(TRIAL, step, "")).hex());
+      responses.put("response-trial-" + step, ask(time, cluster, message(TRIAL, step, "")).hex());
     }
     for (String request : List.of("CHECK_IDLE", "ABORT")) {
       responses.put(
           "response-handover-" + request,
-          ask(cluster, message(HANDOVER, request, "", "", "0")).hex());
+          ask(time, cluster, message(HANDOVER, request, "", "", "0")).hex());
     }
     // The other responses contain sentences or depend on timing, so only their start is checked.
     for (String request : List.of("POLL", "CANCEL")) {
-      assertThat(ask(cluster, message(HANDOVER, request, "unknown", "", "0")).toArray())
+      assertThat(ask(time, cluster, message(HANDOVER, request, "unknown", "", "0")).toArray())
           .startsWith(message(HANDOVER, "FAILED"));
     }
-    Awaitility.await("the end of a handover without a VIP")
-        .atMost(TestCluster.AWAIT_TIMEOUT)
-        .pollDelay(Duration.ZERO)
-        .untilAsserted(
-            () ->
-                assertThat(ask(cluster, message(HANDOVER, "START", "id", "b", "1000")).toArray())
-                    .startsWith(message(HANDOVER, "UNVERIFIABLE")));
-    assertThat(ask(cluster, message(TRIAL, "FAIL", "cause")).toArray())
+    time.awaitAsserted(
+        () ->
+            assertThat(ask(time, cluster, message(HANDOVER, "START", "id", "b", "1000")).toArray())
+                .startsWith(message(HANDOVER, "UNVERIFIABLE")));
+    assertThat(ask(time, cluster, message(TRIAL, "FAIL", "cause")).toArray())
         .startsWith(message(TRIAL, "false"));
     return responses;
   }
 
-  private static Bytes ask(TestCluster cluster, byte[] request) throws Exception {
-    return Bytes.of(
-        cluster
-            .logs
-            .get("b")
-            .ask("a", request)
-            .get(TestCluster.AWAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS));
+  private static Bytes ask(VirtualTime time, TestCluster cluster, byte[] request) throws Exception {
+    return Bytes.of(time.await(cluster.logs.get("b").ask("a", request)));
   }
 
   private static byte[] message(byte tag, String... fields) throws IOException {

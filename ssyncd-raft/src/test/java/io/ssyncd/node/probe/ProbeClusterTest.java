@@ -6,7 +6,6 @@ import static io.ssyncd.node.NodeStatus.ProbeStatus.State.PASSING;
 import static io.ssyncd.node.NodeStatus.ProbeStatus.State.UNCHECKED;
 import static io.ssyncd.node.probe.ScriptedServer.status;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig.Probe;
@@ -16,28 +15,33 @@ import io.ssyncd.node.NodeStatus.ProbeStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import org.awaitility.core.ConditionFactory;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Runs three members whose proxies and VIP are servers on loopback addresses. */
+/**
+ * Runs three members whose proxies and VIP are servers on loopback addresses. Virtual time stands
+ * still while such a server responds.
+ */
 @Tag("node")
+@Tag("short")
 class ProbeClusterTest {
   private static final String VIP = "127.0.9.100";
   private static final Map<String, String> ADDRESSES =
       Map.of("a", "127.0.9.1", "b", "127.0.9.2", "c", "127.0.9.3");
 
+  @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   private final Map<String, ScriptedServer> proxies = new HashMap<>();
   private final Map<String, List<InetAddress>> addresses = new HashMap<>();
@@ -60,7 +64,7 @@ class ProbeClusterTest {
     if (cluster != null) {
       cluster.close();
     }
-    cluster = new TestCluster(directory.resolve(String.join("", members)), members);
+    cluster = new TestCluster(time, directory.resolve(String.join("", members)), members);
     cluster.vip = List.of(vip);
     cluster.probes = name -> probes("/");
   }
@@ -88,14 +92,12 @@ class ProbeClusterTest {
     return new Probes(List.of(probe), addresses);
   }
 
-  private static ConditionFactory soon() {
-    return await().atMost(Duration.ofSeconds(60)).pollInterval(Duration.ofMillis(10));
-  }
-
   private void start() throws Exception {
     cluster.addresses.get("a").add(vip);
     cluster.startAll().electAndAwaitIngest("a");
-    cluster.farmEndpoint("a").putRecord(TestCluster.session("client", System.currentTimeMillis()));
+    cluster
+        .farmEndpoint("a")
+        .putRecord(TestCluster.session("client", time.runtime().currentTimeMillis()));
   }
 
   private void startHealthy() throws Exception {
@@ -105,32 +107,30 @@ class ProbeClusterTest {
 
   /** Waits until every member shows these states for the balancers, in the order of their names. */
   private void awaitStates(ProbeStatus.State... states) {
-    soon()
-        .untilAsserted(
-            () ->
-                assertThat(cluster.nodes.values())
-                    .allSatisfy(
-                        node ->
-                            assertThat(node.status().probes())
-                                .extracting(ProbeStatus::state)
-                                .containsExactly(states)));
+    time.awaitAsserted(
+        () ->
+            assertThat(cluster.nodes.values())
+                .allSatisfy(
+                    node ->
+                        assertThat(node.status().probes())
+                            .extracting(ProbeStatus::state)
+                            .containsExactly(states)));
   }
 
   private void awaitDetail(String member, String detail) {
-    soon()
-        .untilAsserted(
-            () ->
-                assertThat(cluster.node("a").status().probes())
-                    .filteredOn(
-                        probe -> probe.member().equals(member) && probe.state() == UNCHECKED)
-                    .singleElement()
-                    .satisfies(probe -> assertThat(probe.detail()).contains(detail)));
+    time.awaitAsserted(
+        () ->
+            assertThat(cluster.node("a").status().probes())
+                .filteredOn(probe -> probe.member().equals(member) && probe.state() == UNCHECKED)
+                .singleElement()
+                .satisfies(probe -> assertThat(probe.detail()).contains(detail)));
   }
 
   private void awaitMoreRounds(ScriptedServer server) {
-    // A comparison sends at most nine requests to one server.
-    int enough = server.requests.size() + 9 * (ProbeVerdict.SERVING_ROUNDS + 1);
-    soon().until(() -> server.requests.size() > enough);
+    int before = server.requests.size();
+    time.runFor(
+        NodeTuning.defaults().probeInterval().multipliedBy(3L * (ProbeVerdict.SERVING_ROUNDS + 1)));
+    assertThat(server.requests).hasSizeGreaterThan(before + ProbeVerdict.SERVING_ROUNDS);
   }
 
   private List<String> warnings(String member) {
@@ -148,10 +148,8 @@ class ProbeClusterTest {
   /** Does what keepalived would do after the handover, and returns the new leader. */
   private String awaitHandoverAndMoveVip(String from) {
     String next =
-        soon()
-            .until(
-                () -> cluster.node("c").status().leader(),
-                name -> name != null && !name.equals(from));
+        time.awaitValue(
+            () -> cluster.node("c").status().leader(), name -> name != null && !name.equals(from));
     cluster.addresses.get(from).remove(vip);
     cluster.addresses.get(next).add(vip);
     cluster.awaitState(next, NodeState.INGESTING);
@@ -170,16 +168,15 @@ class ProbeClusterTest {
     proxies.get("b").response = status(503);
     awaitStates(PASSING, NOT_READY, PASSING);
     for (String member : ADDRESSES.keySet()) {
-      soon()
-          .until(
-              () ->
-                  warnings(member)
-                      .toString()
-                      .contains("127.0.9.2:" + onVip.port() + " responded with status 503"));
+      time.awaitThat(
+          () ->
+              warnings(member)
+                  .toString()
+                  .contains("127.0.9.2:" + onVip.port() + " responded with status 503"));
     }
     proxies.get("b").response = status(200);
     awaitStates(PASSING, PASSING, PASSING);
-    soon().until(() -> readiness("b").resourcesWithProblems().isEmpty());
+    time.awaitThat(() -> readiness("b").resourcesWithProblems().isEmpty());
     assertThat(cluster.log.transfers()).isEmpty();
   }
 
@@ -224,7 +221,7 @@ class ProbeClusterTest {
     proxies.get("a").response = status(503);
     onVip.response = status(503);
     cluster.farmEndpoint("a").readiness = Readiness.unavailable("the proxy is down");
-    soon().until(() -> cluster.log.transfers().contains("b"));
+    time.awaitThat(() -> cluster.log.transfers().contains("b"));
   }
 
   @Test
@@ -234,7 +231,7 @@ class ProbeClusterTest {
     String second = awaitHandoverAndMoveVip("a");
     String third = awaitHandoverAndMoveVip(second);
     assertThat(third).isNotEqualTo("a");
-    soon().until(() -> warnings("a").toString().contains("keeps failing on " + third));
+    time.awaitThat(() -> warnings("a").toString().contains("keeps failing on " + third));
     awaitMoreRounds(onVip);
     assertThat(cluster.log.transfers()).containsExactly(second, third);
     assertThat(readiness("a").describe())
@@ -287,7 +284,7 @@ class ProbeClusterTest {
     cluster.stop("b");
     awaitDetail("b", "unreachable");
     onVip.requests.clear();
-    soon().until(() -> onVip.requests.size() > 3);
+    time.awaitThat(() -> onVip.requests.size() > 3);
     awaitStates(PASSING, UNCHECKED);
   }
 
@@ -311,7 +308,7 @@ class ProbeClusterTest {
     cluster.probes = name -> Probes.NONE;
     ADDRESSES.keySet().forEach(this::reload);
     awaitStates();
-    soon().until(() -> !readiness("b").subjects().containsKey("probe shop"));
+    time.awaitThat(() -> !readiness("b").subjects().containsKey("probe shop"));
   }
 
   @Test
@@ -337,26 +334,22 @@ class ProbeClusterTest {
     try (ScriptedServer stranger = new ScriptedServer("127.0.9.50", onVip.port());
         ProbeRunner c =
             new ProbeRunner(
-                MemberRuntime.system(),
-                "c",
-                probes("/"),
-                cluster.logs.get("c"),
-                address -> false)) {
-      assertThat(c.run("b", shop, "127.0.9.50", Probe.TIMEOUT).get())
+                time.runtime(), "c", probes("/"), cluster.logs.get("c"), address -> false)) {
+      assertThat(time.await(c.run("b", shop, "127.0.9.50", Probe.TIMEOUT)))
           .isEqualTo(ProbeResult.notRun("shop", "127.0.9.50 is not a member"));
       assertThat(stranger.requests).isEmpty();
-      assertThat(c.probeVip("b", probes("/admin").list(), Probe.TIMEOUT).get())
+      assertThat(time.await(c.probeVip("b", probes("/admin").list(), Probe.TIMEOUT)))
           .containsExactly(ProbeResult.notRun("shop", "b defines this probe differently"));
-      assertThat(c.probeVip("a", c.probes(), Probe.TIMEOUT).get())
+      assertThat(time.await(c.probeVip("a", c.probes(), Probe.TIMEOUT)))
           .containsExactly(ProbeResult.notRun("shop", "a holds the VIP itself"));
-      assertThat(c.probeVip("b", c.probes(), Probe.TIMEOUT).get())
+      assertThat(time.await(c.probeVip("b", c.probes(), Probe.TIMEOUT)))
           .singleElement()
           .matches(ProbeResult::passed);
-      assertThat(c.probeVip("c", c.probes(), Probe.TIMEOUT).get())
+      assertThat(time.await(c.probeVip("c", c.probes(), Probe.TIMEOUT)))
           .singleElement()
           .matches(ProbeResult::passed);
       cluster.stop("b");
-      assertThat(c.probeVip("b", c.probes(), Probe.TIMEOUT).get())
+      assertThat(time.await(c.probeVip("b", c.probes(), Probe.TIMEOUT)))
           .extracting(ProbeResult::outcome)
           .containsExactly(ProbeResult.Outcome.NOT_RUN);
     }
