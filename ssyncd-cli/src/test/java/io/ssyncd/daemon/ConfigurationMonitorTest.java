@@ -3,7 +3,6 @@ package io.ssyncd.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.log.tls.Authority;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.IOException;
@@ -12,7 +11,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
-import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,21 +30,13 @@ class ConfigurationMonitorTest {
       }
       """;
 
-  @TempDir static Path certificates;
   @TempDir Path dir;
   private Path file;
   private ConfigurationMonitor monitor;
 
-  @BeforeAll
-  static void createCertificates() throws IOException {
-    Authority.create(certificates, "ssyncd").issue("lb1", 100, certificates);
-  }
-
   @BeforeEach
   void start() throws Exception {
-    for (String name : List.of("lb1.crt", "lb1.key", "ca.crt")) {
-      Files.copy(certificates.resolve(name), dir.resolve(name));
-    }
+    SharedCertificates.copy("lb1", dir);
     Files.writeString(dir.resolve("site.conf"), "hooks.timeout = 5 s\n");
     file = dir.resolve("ssyncd.conf");
     write("");

@@ -2,8 +2,8 @@ package io.ssyncd.daemon.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.daemon.SharedCertificates;
 import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.log.tls.Authority;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -20,7 +20,7 @@ class DatasetServiceFactoryTest {
   @Tag("datasets")
   void missingDatasetFailsConfigCheckOnBalancerButNotOnWitness(String node, int exit)
       throws Exception {
-    Authority.create(dir, "ssyncd").issue(node, 825, dir);
+    SharedCertificates.copy(node, dir);
     String text =
         """
         ssyncd {

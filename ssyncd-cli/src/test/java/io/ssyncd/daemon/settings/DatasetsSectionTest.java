@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.daemon.SharedCertificates;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.SnapshotRetention;
-import io.ssyncd.log.tls.Authority;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ class DatasetsSectionTest {
 
   @BeforeAll
   static void makeCertificates() throws IOException {
-    Authority.create(dir, "ssyncd").issue("lb1", 825, dir);
+    SharedCertificates.copy("lb1", dir);
   }
 
   private static DatasetReplicationConfig read(String data) throws IOException, SettingsException {

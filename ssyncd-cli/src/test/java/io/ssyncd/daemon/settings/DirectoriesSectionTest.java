@@ -3,9 +3,9 @@ package io.ssyncd.daemon.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.daemon.SharedCertificates;
 import io.ssyncd.daemon.check.HostRequirementsCheck;
 import io.ssyncd.directories.DirectoryConfig;
-import io.ssyncd.log.tls.Authority;
 import io.ssyncd.node.warning.DirectoryWarning;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -23,9 +23,8 @@ class DirectoriesSectionTest {
 
   @BeforeAll
   static void makeCertificates() throws IOException {
-    Authority authority = Authority.create(dir, "ssyncd");
-    authority.issue("a", 825, dir);
-    authority.issue("w", 825, dir);
+    SharedCertificates.copy("a", dir);
+    SharedCertificates.copy("w", dir);
   }
 
   /**

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.daemon.SharedCertificates;
 import io.ssyncd.haproxy.HaproxyEndpoints;
-import io.ssyncd.log.tls.Authority;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -37,7 +37,7 @@ class ExamplesTest {
 
   @BeforeAll
   static void makeCertificates() throws IOException {
-    Authority.create(etc, "ssyncd").issue("lb1", 825, etc);
+    SharedCertificates.copy("lb1", etc);
   }
 
   private static Settings read(Path example) throws Exception {
@@ -172,7 +172,7 @@ class ExamplesTest {
   @Tag("commands")
   void packagedConfigurationStaysValidWhenAllSettingsAreUncommented() throws Exception {
     Path dir = Files.createDirectory(etc.resolve("packaged"));
-    Authority.create(dir, "ssyncd").issue("lb1", 825, dir);
+    SharedCertificates.copy("lb1", dir);
     String text = Files.readString(PACKAGED);
     assertThat(text).contains("node = this-host", "\n  #promotion {");
     Path file = dir.resolve("ssyncd.conf");

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.ssyncd.log.tls.Authority;
+import io.ssyncd.daemon.SharedCertificates;
 import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.Setting;
 import io.ssyncd.source.settings.SettingGroup;
@@ -44,7 +44,7 @@ class SettingCatalogTest {
 
   @Test
   void everyKeyThatIsReadIsDeclared(@TempDir Path tls) throws Exception {
-    Authority.create(tls, "ssyncd").issue("NAME", 365, tls);
+    SharedCertificates.copy("NAME", tls);
     Settings settings =
         SettingsFile.parse(EVERY_SECTION.replace("TLS", '"' + tls.toString() + '"'), "test");
     assertThat(settings.values().keySet())
