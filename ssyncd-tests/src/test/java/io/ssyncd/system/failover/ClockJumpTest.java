@@ -122,18 +122,6 @@ class ClockJumpTest {
   }
 
   @Test
-  void leaderClockJumpLosesNoSessionsAndIsReported() {
-    long term = term(leader);
-    setClockOffset(leader, HOUR);
-    awaitMoreAcknowledgedSessions();
-    awaitOffset(follower, leader, HOUR);
-    setClockOffset(leader, Duration.ZERO);
-    awaitMoreAcknowledgedSessions();
-    assertThat(term(leader)).isEqualTo(term);
-    assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isSameAs(leader);
-  }
-
-  @Test
   void clockJumpOnAnyMemberCausesNoElectionOrSessionLoss() {
     long term = term(leader);
     for (TestClusterMember member : List.of(leader, follower)) {

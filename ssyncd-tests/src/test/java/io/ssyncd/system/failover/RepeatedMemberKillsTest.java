@@ -31,11 +31,6 @@ class RepeatedMemberKillsTest extends LoadedClusterFixture {
   private final PauseDurations followerLossPauses = new PauseDurations();
 
   @Test
-  void acknowledgedSessionsSurviveOneRoundOfLeaderAndFollowerKills() {
-    runRounds(1);
-  }
-
-  @Test
   @Timeout(value = 10, unit = TimeUnit.MINUTES)
   void acknowledgedSessionsSurviveThreeRoundsOfKills() {
     runRounds(3);

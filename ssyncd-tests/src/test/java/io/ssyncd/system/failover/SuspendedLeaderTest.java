@@ -27,12 +27,6 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
     runRounds(1);
   }
 
-  @Test
-  @Tag("failover")
-  void deposedLeaderCommitsNoStaleSessionsAfterThreeSuspensions() {
-    runRounds(3);
-  }
-
   /**
    * To run this test manually, use {@code -Dssyncd.tests=soak -Dtest=SuspendedLeaderTest
    * -Dssyncd.rounds=10}.

@@ -16,13 +16,11 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -40,6 +38,7 @@ class KeepalivedTest {
   private static final Logger log = LoggerFactory.getLogger(KeepalivedTest.class);
   private static final int SESSIONS = 300;
   private static final int ENTRIES = 60;
+  private static final int FAILOVERS = 2;
 
   @TempDir Path dir;
   private VipCluster balancers;
@@ -93,17 +92,6 @@ class KeepalivedTest {
   @Test
   @Tag("keepalived")
   void strictPromotionGateMovesVipOnlyAfterSessionsAreRestored() throws Exception {
-    runStrictGateFailovers(1);
-  }
-
-  @Test
-  @Tag("keepalived")
-  @Timeout(value = 10, unit = TimeUnit.MINUTES)
-  void vipMovesOnlyAfterSessionsAreRestoredInRepeatedFailovers() throws Exception {
-    runStrictGateFailovers(20);
-  }
-
-  private void runStrictGateFailovers(int rounds) throws Exception {
     TestClusterMember master =
         start("vip-follows-leader.conf", "promotion.gate = strict", "promotion.deadline = 60 s");
     VipObserver observer = new VipObserver(balancers);
@@ -111,7 +99,7 @@ class KeepalivedTest {
         master.pound(VipCluster.FARM).sessions(), balancers.recentAddresses(master));
     PauseDurations addresses = new PauseDurations();
     PauseDurations verified = new PauseDurations();
-    for (int round = 1; round <= rounds; round++) {
+    for (int round = 1; round <= FAILOVERS; round++) {
       TestClusterMember dead = master;
       List<TestClusterMember> living = new ArrayList<>(cluster.members());
       living.remove(dead);

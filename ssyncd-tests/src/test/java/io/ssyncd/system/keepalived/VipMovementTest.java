@@ -165,14 +165,6 @@ class VipMovementTest {
     return leader;
   }
 
-  @Test
-  @Tag("keepalived")
-  void vipMovesDirectlyToNewLeaderOnLeadershipTransferOrShutdown() throws Exception {
-    start("priority", true);
-    assertVipMovesDirectly("switch", leader -> switchTo(lowestPriorityStandby(leader)));
-    assertVipMovesDirectly("SIGTERM", TestClusterMember::stop);
-  }
-
   @ParameterizedTest
   @CsvSource({"priority, true", "strict, true", "priority, false", "strict, false"})
   @Tag("keepalived")

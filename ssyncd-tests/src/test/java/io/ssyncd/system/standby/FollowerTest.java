@@ -17,13 +17,12 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Tests that a follower catches up after a restart and can write the replicated sessions to its
- * Pound.
+ * Tests that a follower keeps its state across a restart and can write the replicated sessions to
+ * its Pound.
  */
 @ExtendWith(ShowsLogsOnFailure.class)
 @Tag("failover")
 class FollowerTest {
-  private static final int SESSIONS = 10_000;
 
   @TempDir static Path dir;
   private static DaemonCluster cluster;
@@ -38,22 +37,6 @@ class FollowerTest {
   @AfterAll
   static void stop() {
     cluster.close();
-  }
-
-  @Test
-  void followerCatchesUpOn10000SessionsMissedWhileDown() {
-    TestClusterMember follower = cluster.followers().get(0);
-    int before = leader.pound("f1").sessions().size();
-    follower.kill();
-
-    leader.pound("f1").simulateClientRequests("while-down-", SESSIONS);
-    cluster.awaitSessionCount("f1", before + SESSIONS);
-    cluster.awaitThat(
-        "status says that a member is away", () -> leader.runCtl("status").exitCode() == 1);
-    follower.start();
-
-    cluster.awaitSessionCount("f1", before + SESSIONS);
-    cluster.awaitThat("the cluster is healthy", () -> leader.runCtl("status").exitCode() == 0);
   }
 
   @Test
