@@ -44,11 +44,13 @@
     <!-- The subdirectory of surefire-reports. run-tests gives each of its steps one. -->
     <ssyncd.reports>.</ssyncd.reports>
     <ssyncd.test.heap>768m</ssyncd.test.heap>
-    <!-- The number of JVMs that run a module's test classes. Each one must warm up, so only the modules
-         whose tests mostly wait raise it above the number of cores. -->
-    <ssyncd.test.forks>2</ssyncd.test.forks>
-    <!-- JVMs of a minute: the second compiler tier and a collector with threads cost half of their time. -->
-    <ssyncd.test.short>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</ssyncd.test.short>
+    <!-- The number of JVMs that run a module's test classes. Each one takes seconds of CPU time to warm up. -->
+    <ssyncd.test.forks>1</ssyncd.test.forks>
+    <!-- The same for the slow tests. Only the modules whose tests mostly wait exceed the number of cores. -->
+    <ssyncd.slow.forks>2</ssyncd.slow.forks>
+    <!-- JVMs of a minute: the second compiler tier and a collector with threads cost half of their time.
+         Verifying bytecode costs a tenth of their start. The daemons of the system tests still verify it. -->
+    <ssyncd.test.short>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote</ssyncd.test.short>
     <!-- The fuzz tests run only with their areas, each for this duration. -->
     <ssyncd.fuzz.skip>true</ssyncd.fuzz.skip>
     <ssyncd.fuzz.duration>10s</ssyncd.fuzz.duration>
@@ -752,6 +754,7 @@
             <groupId>org.apache.maven.plugins</groupId>
             <artifactId>maven-surefire-plugin</artifactId>
             <configuration>
+              <forkCount>${ssyncd.slow.forks}</forkCount>
               <!-- If CI has no time for a whole area, each run leaves out different classes. -->
               <runOrder>random</runOrder>
               <runOrderRandomSeed>${ssyncd.seed}</runOrderRandomSeed>
@@ -778,6 +781,17 @@
         <ssyncd.test.short/>
         <ssyncd.groups>soak</ssyncd.groups>
       </properties>
+      <build>
+        <plugins>
+          <plugin>
+            <groupId>org.apache.maven.plugins</groupId>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <forkCount>${ssyncd.slow.forks}</forkCount>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
     </profile>
     <profile>
       <!--

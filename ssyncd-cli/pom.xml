@@ -13,6 +13,8 @@
 
   <properties>
     <ssyncd.module>ssyncd.cli</ssyncd.module>
+    <!-- Later modules wait for these tests. -->
+    <ssyncd.test.forks>2</ssyncd.test.forks>
   </properties>
 
   <dependencies>

@@ -13,7 +13,7 @@
 
   <properties>
     <ssyncd.module>ssyncd.raft</ssyncd.module>
-    <ssyncd.test.forks>4</ssyncd.test.forks>
+    <ssyncd.slow.forks>4</ssyncd.slow.forks>
   </properties>
 
   <!--
@@ -101,4 +101,14 @@
       </plugin>
     </plugins>
   </build>
+
+  <profiles>
+    <profile>
+      <!-- For scripts/build-and-test, which runs this module's tests in a second Maven process. -->
+      <id>tests-elsewhere</id>
+      <properties>
+        <skipTests>true</skipTests>
+      </properties>
+    </profile>
+  </profiles>
 </project>

@@ -13,7 +13,7 @@
 
   <properties>
     <ssyncd.module>ssyncd.sinks</ssyncd.module>
-    <ssyncd.test.forks>4</ssyncd.test.forks>
+    <ssyncd.slow.forks>4</ssyncd.slow.forks>
   </properties>
 
   <dependencies>

@@ -13,7 +13,9 @@
 
   <properties>
     <ssyncd.module>ssyncd.sources</ssyncd.module>
-    <ssyncd.test.forks>4</ssyncd.test.forks>
+    <!-- Later modules wait for these tests. -->
+    <ssyncd.test.forks>2</ssyncd.test.forks>
+    <ssyncd.slow.forks>4</ssyncd.slow.forks>
     <!-- For the fuzz tests: with 0, libFuzzer chooses a seed. -->
     <ssyncd.seed>0</ssyncd.seed>
   </properties>

@@ -36,7 +36,8 @@ class RunTestsTest {
     Files.writeString(Files.createDirectory(checkout.resolve("bin")).resolve("mvn"), MAVEN);
     shell(
         """
-        env -C "$1" cp --parents run-tests scripts/{changed-areas,test-areas.sh} build/expected-skips.txt \
+        env -C "$1" cp --parents run-tests scripts/{build-and-test,changed-areas,test-areas.sh} \
+          build/expected-skips.txt \
           ssyncd-testkit/src/main/java/io/ssyncd/testkit/report/TestSummary.java "$PWD"
         chmod +x bin/mvn
         for stub in bin/ansible-lint scripts/{check-shell,install-packages}; do ln -s /bin/true $stub; done
@@ -93,6 +94,15 @@ class RunTestsTest {
             "ci passed",
             "SSYNCD_SEED=17")
         .doesNotContain("echo last");
+  }
+
+  @Test
+  void everydayTestsFailIfEitherMavenProcessFails() throws IOException {
+    shell("echo '[[ $* != *$FAILING_GOAL* ]] || exit 7' >>bin/mvn");
+    for (String goal : List.of("verify", "surefire:test")) {
+      assertThat(shell("! FAILING_GOAL=" + goal + " ./run-tests"))
+          .contains("everyday tests: FAILED with exit code 7");
+    }
   }
 
   @Test
