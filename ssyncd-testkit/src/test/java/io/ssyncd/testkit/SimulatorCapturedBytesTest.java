@@ -12,6 +12,7 @@ import java.util.List;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -21,6 +22,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Checks that the Pound simulator sends exactly the captured bytes when its clock is set to the
  * time of the capture.
  */
+@Tag("pound")
+@Tag("short")
 class SimulatorCapturedBytesTest {
   private static final Duration SOON = Duration.ofSeconds(10);
 

@@ -33,12 +33,15 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs ssyncdctl against a single member whose overrides come from {@link FakeOverrides}. */
 @Timeout(120)
+@Tag("haproxy")
+@Tag("short")
 class OverrideCommandsTest {
   private static final String MAP = "/etc/hosts.map";
   private static final FakeOverrides SERVERS = new FakeOverrides(Kind.HAPROXY_SERVER);

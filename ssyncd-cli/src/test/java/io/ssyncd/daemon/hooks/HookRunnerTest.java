@@ -25,6 +25,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs real hook scripts and checks their environment, and the handling of hooks that fail, hang or
  * print excessive output.
  */
+@Tag("commands")
+@Tag("short")
 class HookRunnerTest {
   private static final Duration WAIT_TIMEOUT = Duration.ofSeconds(60);
   private static final Instant SINCE = Instant.parse("2026-01-02T03:04:05Z");
@@ -234,7 +236,6 @@ class HookRunnerTest {
   }
 
   @Test
-  @Tag("commands")
   void timeoutKillsHookAndAllDescendantsIncludingOrphans() throws Exception {
     timeout = Duration.ofSeconds(1);
     commands.put(
@@ -340,7 +341,6 @@ class HookRunnerTest {
     assertThat(hooks.warnings()).extracting(Warning::text).allMatch(t -> t.contains("text"));
   }
 
-  @Tag("commands")
   @Test
   void closeKillsRunningHook() throws Exception {
     commands.put(

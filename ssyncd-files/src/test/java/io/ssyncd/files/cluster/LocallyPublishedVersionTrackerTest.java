@@ -73,6 +73,8 @@ class LocallyPublishedVersionTrackerTest {
   }
 
   @Test
+  @Tag("files")
+  @Tag("short")
   void restartedPublisherSavesConflictCopyOfItsRolledBackEdit() throws Exception {
     proposeOnBAndCrash("crash c", RolloutState.BACK);
     cluster.host("b").edit("index", "later");

@@ -26,6 +26,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -33,6 +34,8 @@ import org.junit.jupiter.api.io.TempDir;
  * Tests collecting file set versions on one host and applying them on another, using real
  * directories.
  */
+@Tag("files")
+@Tag("short")
 class DiskFileSetTreeTest {
   @TempDir Path dir;
   private TestHost one;

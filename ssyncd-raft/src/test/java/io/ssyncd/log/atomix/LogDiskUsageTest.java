@@ -67,6 +67,8 @@ class LogDiskUsageTest {
   }
 
   @Test
+  @Tag("raft")
+  @Tag("short")
   void restartReplaysOnlyTheEndOfALogThatIsNotYetCompacted() throws Exception {
     int segments = (int) (AtomixLogTest.SMALL.compactBytes() / AtomixTuning.MIN_SEGMENT_BYTES);
     LogConfig config = singleMemberConfig();

@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -36,6 +37,8 @@ import org.junit.jupiter.params.provider.CsvSource;
  * Runs the shipped script. The host "holds" 127.0.0.1, whereas 127.0.0.2 is reachable but on no
  * interface. The uptime stands still during a run, so that no result depends on the test's speed.
  */
+@Tag("keepalived")
+@Tag("short")
 class GuardTest {
   private static final String HELD = "http://127.0.0.1:1/";
   private static final String SILENT = "http://127.0.0.2:1/";

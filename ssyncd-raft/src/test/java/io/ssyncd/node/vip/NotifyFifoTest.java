@@ -17,9 +17,12 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
+@Tag("keepalived")
+@Tag("short")
 public class NotifyFifoTest {
   private static final String MASTER = "INSTANCE \"VI_1\" MASTER 198\n";
 

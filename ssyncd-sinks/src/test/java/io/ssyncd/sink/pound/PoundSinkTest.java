@@ -27,6 +27,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("pound")
+@Tag("short")
 class PoundSinkTest extends PoundFixture {
   @Test
   void writesTenThousandSessionsAndReportsAllAsApplied() throws Exception {
@@ -145,7 +147,6 @@ class PoundSinkTest extends PoundFixture {
    * new session.
    */
   @Test
-  @Tag("pound")
   void standbyRewritesSessionOnlyIfLastAccessTimeAdvancedEnough() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = endpoint();

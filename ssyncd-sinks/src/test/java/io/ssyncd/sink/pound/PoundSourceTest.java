@@ -23,6 +23,8 @@ import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("pound")
+@Tag("short")
 class PoundSourceTest extends PoundFixture {
   @Test
   void replicatesSessionsFromInitialDumpAndFromLiveEvents() throws Exception {
@@ -358,7 +360,6 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  @Tag("pound")
   void keepsReadingWhileIngestQueueIsFullAndResyncsLater() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest(endpoint(config().withDeleteHold(Duration.ofSeconds(20))));
@@ -391,7 +392,6 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  @Tag("pound")
   void warnsUntilSessionIgnoredAtLimitIsReplicated() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startIngest(endpoint(config().withMaxSessions(100)));

@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.NetworkNamespace;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
+@Tag("xt-recent")
+@Tag("short")
 class NatRulesReaderTest {
   @ParameterizedTest
   @ValueSource(strings = {"iptables-legacy", "iptables-nft"})

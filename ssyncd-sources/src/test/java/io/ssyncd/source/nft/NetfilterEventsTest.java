@@ -7,6 +7,7 @@ import io.ssyncd.testkit.NetworkNamespace;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.condition.EnabledIf;
@@ -14,6 +15,8 @@ import org.junit.jupiter.api.condition.EnabledIf;
 /** Tests that a listener is notified of new connections and of rule changes by other processes. */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 @Timeout(30)
+@Tag("nftables")
+@Tag("short")
 class NetfilterEventsTest {
   private static final Bytes LOCAL = Bytes.of(new byte[] {127, 0, 0, 1});
   private static final Bytes LOCAL6 =

@@ -13,12 +13,15 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * Tests the expiry of xt_recent records, with a policy that gives entries of table T a lifetime of
  * one minute.
  */
+@Tag("xt-recent")
+@Tag("short")
 class ExpiredRecentEntryDeleterTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
   private static final RecentAddress A = ParsedRecentRows.v4(10, 0, 0, 1);

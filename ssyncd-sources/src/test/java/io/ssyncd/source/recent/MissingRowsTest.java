@@ -7,6 +7,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.Scope;
 import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -15,6 +16,8 @@ import org.junit.jupiter.params.provider.ValueSource;
  * Tests that rows removed from an xt_recent table are replicated as deletions, while a re-created
  * table is refilled from the replicated state.
  */
+@Tag("xt-recent")
+@Tag("short")
 class MissingRowsTest extends RecentSourceFixture {
   @Test
   void deletesRecordWhenOneRowDisappearsFromKernelTable() {

@@ -14,8 +14,11 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("xt-recent")
+@Tag("short")
 class RecentSourceTest extends RecentSourceFixture {
   @Test
   void replicatesIpv4AndIpv6Rows() {

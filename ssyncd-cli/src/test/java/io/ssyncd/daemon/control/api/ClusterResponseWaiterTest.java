@@ -8,9 +8,12 @@ import io.ssyncd.log.LogUnavailableException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Tests how a control request waits for a leadership transfer. */
+@Tag("commands")
+@Tag("short")
 class ClusterResponseWaiterTest {
   private final CompletableFuture<Void> transfer = new CompletableFuture<>();
 

@@ -35,6 +35,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -44,6 +45,8 @@ import org.junit.jupiter.api.io.TempDir;
  * the permissions match docs/guides/access.md.
  */
 @Timeout(120)
+@Tag("security")
+@Tag("short")
 class ControlClientCredentialsTest {
   private static final Path PAGE = Path.of("..", "docs", "guides", "access.md");
   private static final String PASSWORD = "YWxpY2U6c2VjcmV0";

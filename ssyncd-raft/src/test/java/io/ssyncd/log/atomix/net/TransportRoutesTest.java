@@ -84,6 +84,8 @@ class TransportRoutesTest {
   }
 
   @Test
+  @Tag("raft")
+  @Tag("short")
   void establishedConnectionFollowsAChangedRecord() throws Exception {
     publish(network.address(2) + " b.test");
     Transport a = start("a", Map.of("a", at(1), "b", named("b.test")), null);

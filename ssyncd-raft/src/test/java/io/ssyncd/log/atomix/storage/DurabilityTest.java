@@ -43,6 +43,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
  * one sync.
  */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("raft")
+@Tag("short")
 public class DurabilityTest {
   @TempDir Path directory;
 
@@ -102,7 +104,6 @@ public class DurabilityTest {
   }
 
   @Test
-  @Tag("raft")
   void leaderWithHangingDiskIsReplaced() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
@@ -169,7 +170,6 @@ public class DurabilityTest {
   }
 
   @Test
-  @Tag("raft")
   void leaderThatBecomesTheSoleVoterAppliesNothingBeforeItsSync() throws Exception {
     try (LogCluster cluster = cluster(2).startAll()) {
       Node leader = cluster.leader();
@@ -196,7 +196,6 @@ public class DurabilityTest {
   }
 
   @Test
-  @Tag("raft")
   void idleClusterNoticesHangingDisks() throws Exception {
     try (LogCluster cluster = cluster(3).startAll()) {
       Node leader = cluster.leader();
