@@ -1,8 +1,12 @@
 package io.ssyncd.node.simulation;
 
+import java.io.IOException;
+import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /** Runs whole clusters with {@link PlainProxies}. {@link Oracle} lists the checks. */
 class ClusterSimulationTest {
@@ -16,5 +20,15 @@ class ClusterSimulationTest {
   @Test
   void oneSeedGivesOneTrace() {
     Histories.assertSeedRepeatsItsTrace(PlainProxies::new);
+  }
+
+  @Test
+  @Tag("node")
+  void oneSeedGivesOneTraceInEveryJvm(@TempDir Path directory) throws Exception {
+    Histories.assertAnotherJvmRepeatsTheTraces(PlainProxies::new, getClass(), directory);
+  }
+
+  public static void main(String[] arguments) throws IOException {
+    Histories.writeTraces(PlainProxies::new, Path.of(arguments[0]));
   }
 }

@@ -1,8 +1,12 @@
 package io.ssyncd.node.simulation;
 
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.handover.HandoverReport;
+import io.ssyncd.node.handover.VerifiedHandovers;
 import io.ssyncd.node.runtime.Simulator;
+import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.session.SessionKey;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -164,6 +168,7 @@ public final class History {
     simulator.after(Duration.ofSeconds(5), this::askForStatus);
     simulator.runFor(ALL_REPAIRED);
     repairEverything();
+    simulator.after(Duration.ofSeconds(25), this::drillIfAHandoverFailed);
     simulator.runFor(LENGTH.minus(ALL_REPAIRED));
     site.oracle.checkSettled(CALM);
   }
@@ -265,7 +270,7 @@ public final class History {
 
   private void runCommand() {
     Host host = pick(site.balancers());
-    switch (random.nextInt(5)) {
+    switch (random.nextInt(6)) {
       case 0 -> {
         String target = pick(site.balancers()).name;
         command(
@@ -277,7 +282,43 @@ public final class History {
         }
       }
       case 2 -> command(host, "a snapshot", node -> host.process.await(host.log.snapshot()));
+      case 3 -> runVerifiedHandover(host);
       default -> purge(host);
+    }
+  }
+
+  private void runVerifiedHandover(Host host) {
+    String target = pick(site.balancers()).name;
+    boolean drill = random.nextInt(3) == 0;
+    command(
+        host,
+        drill ? "drill" : "switch " + target,
+        node -> {
+          VerifiedHandovers handovers = node.verifiedHandovers();
+          HandoverReport report =
+              drill
+                  ? handovers.drill(Duration.ofSeconds(5), step -> {})
+                  : handovers.handOver(target, step -> {});
+          trace.add(host.name, "reports " + report.outcome() + ": " + report.text());
+        });
+  }
+
+  /** A fault during a verified handover marks the successor as not ready until a drill passes. */
+  private void drillIfAHandoverFailed() {
+    Host leader = site.log.leader();
+    if (leader != null
+        && leader.node != null
+        && leader.node.status().warnings().stream()
+            .anyMatch(
+                each -> MemberReadiness.HANDOVER.equals(WarningField.SUBJECT.valueIn(each)))) {
+      command(
+          leader,
+          "drill",
+          node ->
+              trace.add(
+                  leader.name,
+                  "reports "
+                      + node.verifiedHandovers().drill(Duration.ofSeconds(5), step -> {}).text()));
     }
   }
 

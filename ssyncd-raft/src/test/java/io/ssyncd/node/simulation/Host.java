@@ -30,6 +30,10 @@ final class Host implements VipWatch.HostNetworkState {
   boolean powered;
   boolean proxyRuns;
   long proxyChangedNanos;
+
+  /** The end of the log on this disk when the proxy started; 0 if the disk was wiped since. */
+  long lastIndexAtProxyStart;
+
   boolean holdsVip;
   int trackValue;
 
@@ -199,6 +203,7 @@ final class Host implements VipWatch.HostNetworkState {
     site.trace(name, "is wiped");
     disk = new LogModel.Disk();
     disk.mayVote = false;
+    lastIndexAtProxyStart = 0;
     delete(dataDirectory);
   }
 
@@ -207,6 +212,7 @@ final class Host implements VipWatch.HostNetworkState {
       site.trace(name, "starts its proxy");
       proxyRuns = true;
       proxyChangedNanos = site.nanos();
+      lastIndexAtProxyStart = disk.lastIndex;
       proxy.start();
     }
   }

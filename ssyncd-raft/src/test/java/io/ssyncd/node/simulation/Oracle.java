@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>A committed session leaves the replicated state only by a purge, and never returns.
- *   <li>The replicated state names only a server that the client was given.
+ *   <li>The replicated state names only a server that the client was given. A restarted proxy does
+ *       not change it.
  *   <li>A client with a committed session gets its server, unless an {@link Exemption} applies.
  *   <li>With the strict gate, a new leader takes the VIP only with all committed sessions.
  *   <li>Exit code 0 means that no fault has lasted, and that every proxy has the sessions.
@@ -52,8 +53,13 @@ final class Oracle {
 
   private static final class Client {
     final BitSet givenServers = new BitSet();
+
+    /** The given servers that may become the committed one. */
+    final BitSet rivalServers = new BitSet();
+
     @Nullable Integer committedServer;
     long committedNanos;
+    long committedIndex;
 
     /** When the client was last given a server that differs from its previous or committed one. */
     long contestedNanos = -NEVER;
@@ -148,6 +154,7 @@ final class Oracle {
         checkChange(number, client, server);
         client.committedServer = server;
         client.committedNanos = site.nanos();
+        client.committedIndex = index;
       }
     }
   }
@@ -159,11 +166,14 @@ final class Oracle {
       require(!client.purged, number, "The purged session of client %d has returned.");
       require(client.givenServers.get(server), number, "Client %d never had its committed server.");
       // Among active-active balancers, the first committed server wins every conflict.
-      boolean mayMove = site.mode != Site.Mode.ACTIVE_ACTIVE && isContested(client);
-      require(
-          client.committedServer == null || client.purgeRequested || mayMove,
-          number,
-          "The committed session of client %d was moved.");
+      boolean mayMove =
+          site.mode != Site.Mode.ACTIVE_ACTIVE
+              && isContested(client)
+              && client.rivalServers.get(server);
+      if (client.committedServer != null && !client.purgeRequested) {
+        require(mayMove, number, "The committed session of client %d was moved.");
+        exemptions.merge(Exemption.CLIENT_USED_BOTH_SIDES, 1L, Long::sum);
+      }
     }
   }
 
@@ -188,9 +198,17 @@ final class Oracle {
     if (moved || (changed && client.lastServer != null)) {
       client.contestedNanos = site.nanos();
     }
+    // A restarted proxy's choice must lose against a session that its daemon already had.
+    if (!moved || !isInReplica(client, host)) {
+      client.rivalServers.set(server);
+    }
     client.givenServers.set(server);
     client.lastServer = server;
     client.lastRequestNanos = site.nanos();
+  }
+
+  private static boolean isInReplica(Client client, Host host) {
+    return client.committedIndex <= host.lastIndexAtProxyStart;
   }
 
   /** Returns why the host's proxy need not have the client's committed server, or null. */
