@@ -220,6 +220,9 @@ final class StickTableWrite {
             && (activeActive
                 ? needed.usedMs() > replicated.usedMs()
                 : mergeIfProvisional(replicated, local) != null);
+    if (needed == null && local != null && !activeActive && !context.order().dryRun()) {
+      haproxy.publishIfNewer(local, replicated);
+    }
     if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
       // A read can date the entry slightly before its record. The rewrite must not make it older.
       long usedMs = Math.max(local.entry().usedMs(), replicated.usedMs());
@@ -348,9 +351,8 @@ final class StickTableWrite {
       StickEntry entry = decodeIfWritable(record);
       if (entry != null
           && !skipped.get(index)
-          // The other active-active balancers keep changing the entries that HAProxy has, and
-          // a read may omit a blank entry.
-          && !(activeActive && (entry.isBlank() || haproxy.get(entry.key()) != null))
+          // The other active-active balancers keep changing the entries that HAProxy has.
+          && !(activeActive && haproxy.get(entry.key()) != null)
           && lacksDataOf(entry)
           && !haproxy.isBeingDeleted(record.key())
           && state.get(entry.key()) != null) {

@@ -180,8 +180,14 @@ public final class ConflictResolver {
     if (wanted == null || uncertain || !wanted.hasSameDecisionsAs(entry)) {
       correct(entry, accepted, wanted, nowMs);
     } else {
-      // The full read that follows an overflow proposes an unreported entry.
-      store(entry, proposer.isFull() ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.LIVE);
+      // The full read that follows an overflow or the catch-up proposes an unreported entry.
+      // Until then, an outdated replica can make a change look as if it were committed.
+      boolean unreported =
+          proposer.isFull()
+              || (before != null && before.isUnreported())
+              || (!proposer.isCaughtUp()
+                  && (current == null || !entry.hasSameDecisionsAs(current)));
+      store(entry, unreported ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.LIVE);
     }
   }
 

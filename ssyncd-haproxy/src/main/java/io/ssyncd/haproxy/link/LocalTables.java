@@ -595,9 +595,10 @@ public final class LocalTables implements MirroredTables {
         proposer.renew(entry);
       }
     } else {
-      put(mirror, new LocalEntry(entry, LocalEntry.Origin.LIVE));
-      if (!withhold(entry)) {
-        publisher.onUsed(entry, before == null ? null : before.entry());
+      StickEntry dated = before == null ? entry : before.dateSuccessor(entry);
+      put(mirror, new LocalEntry(dated, LocalEntry.Origin.LIVE));
+      if (!withhold(dated)) {
+        publisher.onUsed(dated, before == null ? null : before.entry());
       }
     }
   }
@@ -783,8 +784,7 @@ public final class LocalTables implements MirroredTables {
     AtomicBoolean missing = new AtomicBoolean();
     forEachUnseen(
         local -> {
-          // A read omits a blank entry that was erased before, although HAProxy has it.
-          if (local.entry().isExpiredAt(soonMs) || (conflicts != null && local.entry().isBlank())) {
+          if (local.entry().isExpiredAt(soonMs)) {
             remove(local.entry().key());
           } else {
             missing.set(true);

@@ -121,6 +121,18 @@ public final class PeerWriter implements AutoCloseable {
     afterChange(entry.key(), before, entry);
   }
 
+  /**
+   * Replicates a local version that has prevailed over a record. Its last use changed nothing at
+   * the time, so it may never have been published.
+   */
+  public void publishIfNewer(LocalEntry local, StickEntry replicated) {
+    StickEntry entry = local.entry();
+    if (entry.usedMs() > replicated.usedMs()
+        && !entry.hasSameDecisionsAs(replicated.convertTo(entry.layout(), entry))) {
+      connection.publisher.put(entry);
+    }
+  }
+
   /** Blanks an entry, and returns whether HAProxy had it. */
   public boolean erase(OpaqueKey key) throws IOException, InterruptedException {
     LocalEntry local = get(key);

@@ -211,7 +211,8 @@ public final class PeerDecoder {
       if (!entry.isBlank()) {
         listener.onExpiredEntry(entry);
       }
-    } else if (!wasDeleted || !entry.isBlank()) {
+    } else if (!wasDeleted || !entry.isBlank() || listener.knownEntry(entryKey) != null) {
+      // An erased entry keeps its marker when it is used again. If it is known, its zeros are data.
       if (entry.hasUnknownServer() && entry.serverId() != 0 && !rewriting) {
         listener.onUnknownServer(table.definition, table.lastUpdateId);
       }

@@ -53,6 +53,17 @@ public record LocalEntry(StickEntry entry, Origin origin) {
     };
   }
 
+  /**
+   * Dates a new server or ban after this version, even within one millisecond. Members compare
+   * versions by their times, and would drop it as a duplicate.
+   */
+  public StickEntry dateSuccessor(StickEntry next) {
+    long leadMs = entry.usedMs() - next.usedMs();
+    return leadMs < 0 || leadMs > CLOCK_JITTER_MS
+        ? next
+        : next.withUsedMs(entry.usedMs() + (next.hasSameDecisionsAs(entry) ? 0 : 1));
+  }
+
   /** Returns whether HAProxy needs the replicated entry, which must have the local layout. */
   public boolean isOutdatedBy(StickEntry replicated, boolean ingesting) {
     return !supersedes(replicated, ingesting) && lacksAnythingOf(replicated);

@@ -53,6 +53,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   private final AtomicLong elapsedMs = new AtomicLong();
   private final Set<String> downServers = new HashSet<>();
   private volatile boolean quorum = true;
+  private volatile boolean caughtUp = true;
   private HaproxyLink link;
   private LocalTables tables;
   private long barrier;
@@ -285,6 +286,34 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
+  void aBanFromWhileTheDaemonWasDownSurvivesARequestBeforeTheCatchUp() {
+    commitElsewhere(entry("a", 0, 0));
+    caughtUp = false;
+    tables.onReadEntry(entry("a", 1, 0));
+    use("a", 1, 0);
+
+    caughtUp = true;
+
+    assertThat(tables.conflicts.resolve(tables.get(KEY)).describeData()).contains("gpt0=1");
+    assertThat(committed()).contains("gpt0=1");
+  }
+
+  @Test
+  void aNewBanSurvivesAlthoughTheOutdatedReplicaStillHasAnEarlierOne() {
+    commitElsewhere(entry("a", 1, 0));
+    StickEntry lifted = entry("a", 0, 0);
+    caughtUp = false;
+    pass(2000);
+    use("a", 1, 0);
+
+    commitElsewhere(lifted);
+    caughtUp = true;
+
+    assertThat(tables.conflicts.resolve(tables.get(KEY)).describeData()).contains("gpt0=1");
+    assertThat(committed()).contains("gpt0=1");
+  }
+
+  @Test
   void changesWithoutAQuorumAreKeptLocallyAndCommittedInOrder() {
     write(entry("a", 0, 0));
     pass(2000);
@@ -322,7 +351,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
 
   @Override
   public boolean isCaughtUp() {
-    return true;
+    return caughtUp;
   }
 
   @Override
