@@ -58,6 +58,9 @@ class HaproxyContractTest {
 
     abstract String visit(String cookie) throws IOException;
 
+    /** Sends a request that a rule tracks and then denies. */
+    abstract void track(String cookie) throws IOException;
+
     abstract void stop();
 
     @AfterEach
@@ -111,6 +114,21 @@ class HaproxyContractTest {
         peer.receiveUntil("live x=" + server);
       }
       assertThat(peer.entry("x").serverId()).isEqualTo(SERVERS.indexOf(server) + 1);
+    }
+
+    @Test
+    void trackingRuleReportsAnEntryWithoutAServerAndChangesNoData() throws Exception {
+      ScriptedPeer peer = startAndFinishResync(DEFAULT);
+      peer.write("known", "b", 2, Duration.ZERO);
+      command("set table shop key known data.gpt0 1");
+      assertThat(peer.barrier()).containsExactly("live known=b");
+
+      track("new");
+      track("known");
+
+      assertThat(peer.receiveUntil("live known=b")).contains("live new=");
+      assertThat(peer.entry("new").isBlank()).isTrue();
+      assertThat(peer.entry("known").describeData()).isEqualTo("server=b gpt0=1");
     }
 
     @Test
@@ -402,6 +420,11 @@ class HaproxyContractTest {
     }
 
     @Override
+    void track(String cookie) {
+      haproxy.track(cookie);
+    }
+
+    @Override
     void stop() {
       simulator.close();
     }
@@ -454,12 +477,22 @@ class HaproxyContractTest {
           "type string len 32 size %s expire %sms store gpt0"
               .formatted(config.tableSize(), config.expire().toMillis());
       return haproxy.configure(
-          HaproxyProcess.stickyBackend(table, config.servers().toArray(String[]::new)));
+          HaproxyProcess.stickyBackend(table, config.servers().toArray(String[]::new))
+              + """
+                acl denied req.cook(DENY) -m found
+                http-request track-sc0 req.cook(SID) if denied
+                http-request return status 403 content-type text/plain string . hdr backend none if denied
+              """);
     }
 
     @Override
     String visit(String cookie) throws IOException {
       return haproxy.visit(List.of(cookie)).get(0);
+    }
+
+    @Override
+    void track(String cookie) throws IOException {
+      assertThat(visit(cookie + "; DENY=1")).isEqualTo("none");
     }
 
     @Override

@@ -125,6 +125,18 @@ final class HaproxyModel {
     return current().visit(cookie);
   }
 
+  /** Applies a {@code track-sc} rule, which creates or renews an entry and assigns no server. */
+  void track(String cookie) {
+    current().table.storeLocal(cookie);
+    current().wakePeer();
+  }
+
+  /** Returns the entry's {@code gpt0}, or 0 if there is no entry. */
+  long tagOf(String cookie) {
+    ModelTable.Entry entry = current().table.get(cookie);
+    return entry == null ? 0 : entry.tag;
+  }
+
   /** Returns whether ssyncd has ended the current process's hold. */
   boolean isFilled() {
     return current().filled;

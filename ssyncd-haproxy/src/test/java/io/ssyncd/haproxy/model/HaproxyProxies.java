@@ -1,11 +1,13 @@
 package io.ssyncd.haproxy.model;
 
 import io.ssyncd.haproxy.link.HaproxyLink;
+import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.node.simulation.ProxyKind;
+import io.ssyncd.node.simulation.SiteView;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -27,13 +29,33 @@ import org.jspecify.annotations.Nullable;
  * serves them at once, so that ssyncd must correct its assignments.
  */
 final class HaproxyProxies implements ProxyKind {
-  private static final Scope TABLE = new Scope(Kind.HAPROXY, HaproxyModel.TABLE);
+  static final Scope TABLE = new Scope(Kind.HAPROXY, HaproxyModel.TABLE);
   private static final List<String> SERVER_NAMES =
       IntStream.range(0, SERVERS).mapToObj(number -> "web" + number).toList();
   private static final int TABLE_SIZE = 1000;
   private static final Duration EXPIRE = Duration.ofMinutes(30);
 
+  /** What an entry means for its client. A blank entry means the same as none. */
+  record Data(@Nullable String server, long tag) {
+    static final Data NONE = new Data(null, 0);
+
+    static Data of(@Nullable SessionRecord record) {
+      StickEntry entry = StickEntryCodec.decode(record, null);
+      return entry == null
+          ? NONE
+          : new Data(
+              entry.hasServer() ? entry.server().latin1() : null,
+              entry.describeData().endsWith("gpt0=0") ? 0 : 1);
+    }
+
+    @Override
+    public String toString() {
+      return "[" + (server == null ? "no server" : server) + (tag == 0 ? "]" : ", banned]");
+    }
+  }
+
   private final boolean activeActive;
+  private final List<Balancer> balancers = new ArrayList<>();
   private final List<SessionKey> keys = new ArrayList<>();
 
   HaproxyProxies(boolean activeActive) {
@@ -51,8 +73,20 @@ final class HaproxyProxies implements ProxyKind {
   }
 
   @Override
+  public boolean toleratesClockSteps() {
+    return false;
+  }
+
+  @Override
   public Proxy newProxy(Simulator simulator, String host) {
-    return new Balancer(simulator);
+    Balancer balancer = new Balancer(simulator, host);
+    balancers.add(balancer);
+    return balancer;
+  }
+
+  @Override
+  public void addWorkload(SiteView site) {
+    new StickTableWorkload(site, this, balancers.subList(0, site.balancerCount())).start();
   }
 
   @Override
@@ -63,7 +97,7 @@ final class HaproxyProxies implements ProxyKind {
     return keys.get(client);
   }
 
-  private static String cookieOf(int client) {
+  static String cookieOf(int client) {
     return "client-" + client;
   }
 
@@ -76,14 +110,39 @@ final class HaproxyProxies implements ProxyKind {
     return server == null || server.isEmpty() ? null : SERVER_NAMES.indexOf(server);
   }
 
-  private final class Balancer implements Proxy {
+  final class Balancer implements Proxy {
+    final int index = balancers.size();
+    final HaproxyModel haproxy;
+
+    /** When a process was last started or killed. */
+    long changedMs;
+
+    /** When a process last started empty. */
+    long startedMs;
+
+    long daemonEndedMs = -1;
+
     private final Simulator simulator;
-    private final HaproxyModel haproxy;
+    private final String host;
     private boolean reloaded;
 
-    Balancer(Simulator simulator) {
+    Balancer(Simulator simulator, String host) {
+      this.host = host;
       this.simulator = simulator;
       this.haproxy = new HaproxyModel(simulator, shuffledConfig());
+    }
+
+    boolean isFilled() {
+      return haproxy.isRunning() && haproxy.isFilled();
+    }
+
+    Data dataOf(String cookie) {
+      return new Data(haproxy.serverOf(cookie), haproxy.tagOf(cookie));
+    }
+
+    @Override
+    public String toString() {
+      return host;
     }
 
     private HaproxyModel.Config shuffledConfig() {
@@ -96,11 +155,14 @@ final class HaproxyProxies implements ProxyKind {
     public void start() {
       reloaded = false;
       haproxy.start();
+      startedMs = simulator.nanos() / 1_000_000;
+      changedMs = simulator.nanos() / 1_000_000;
     }
 
     @Override
     public void kill() {
       haproxy.kill();
+      changedMs = simulator.nanos() / 1_000_000;
     }
 
     @Override
@@ -108,6 +170,7 @@ final class HaproxyProxies implements ProxyKind {
       haproxy.configure(shuffledConfig());
       reloaded = true;
       haproxy.reload();
+      changedMs = simulator.nanos() / 1_000_000;
     }
 
     @Override
@@ -133,6 +196,7 @@ final class HaproxyProxies implements ProxyKind {
     @Override
     public void onDaemonEnded() {
       haproxy.closeClientConnections();
+      daemonEndedMs = simulator.nanos() / 1_000_000;
     }
   }
 }

@@ -3,14 +3,24 @@ package io.ssyncd.haproxy.model;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.link.HaproxyLink;
+import io.ssyncd.haproxy.model.HaproxyProxies.Data;
+import io.ssyncd.haproxy.peers.StickEntry;
+import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.runtime.Simulator;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
@@ -60,6 +70,32 @@ class SimulatedEndpointTest {
             .write(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
       }
 
+      /** Returns the growing list of the records that this standby offers to the leader. */
+      List<SessionRecord> follow() throws Exception {
+        List<SessionRecord> offered = new ArrayList<>();
+        sync();
+        link()
+            .startReportingLocalChangesAsFollower(
+                new StandbyIntake() {
+                  @Override
+                  public void offer(SessionRecord record) {
+                    offered.add(record);
+                  }
+
+                  @Override
+                  public TableView replicatedState() {
+                    return cluster.table();
+                  }
+
+                  @Override
+                  public boolean allMembersSupportPoundServiceLabels() {
+                    return true;
+                  }
+                },
+                daemon.currentTimeMillis());
+        return offered;
+      }
+
       /** Sends new clients, and returns their servers once they are replicated. */
       SortedMap<String, String> populate(int clients) {
         SortedMap<String, String> servers = new TreeMap<>();
@@ -73,6 +109,11 @@ class SimulatedEndpointTest {
       Readiness.State readiness() {
         return endpoint.readiness(cluster.table()).orElseThrow().state();
       }
+    }
+
+    SessionRecord onlyRecord() {
+      assertThat(recordCount()).isOne();
+      return cluster.table().records(HaproxyProxies.TABLE).get(0);
     }
 
     int recordCount() {
@@ -158,6 +199,67 @@ class SimulatedEndpointTest {
 
     site.await(() -> site.recordCount() == 5999);
     assertThat(leader.link().fullReadCount()).isEqualTo(fullReads);
+  }
+
+  @Test
+  void standbyConfirmsABlankEntryOfAKeyThatItOnceErased() throws Exception {
+    Site.Balancer leader = site.new Balancer("a").lead();
+    leader.populate(1);
+    Site.Balancer standby = site.new Balancer("a");
+    standby.sync();
+    site.simulator.runFor(Duration.ofSeconds(1));
+    leader.haproxy.command("clear table shop");
+    leader.haproxy.track("client0");
+    site.await(() -> Data.of(site.onlyRecord()).equals(Data.NONE));
+
+    standby.endpoint.sink().changed(List.of());
+    standby.sync();
+
+    assertThat(standby.haproxy.assignments()).isEmpty();
+    assertThat(standby.endpoint.sink().warnings())
+        .extracting(Warning::code)
+        .doesNotContain("haproxy-table-full");
+  }
+
+  @Test
+  void datesAServerAfterTheTrackedEntryOfTheSameMillisecond() throws Exception {
+    Site.Balancer standby = site.new Balancer("a");
+    List<SessionRecord> offered = standby.follow();
+    site.simulator.runFor(Duration.ofSeconds(1));
+
+    standby.haproxy.track("x");
+    standby.haproxy.visit("x");
+
+    site.await(() -> offered.size() == 2);
+    assertThat(offered.get(1).usedMs()).isGreaterThan(offered.get(0).usedMs());
+  }
+
+  @Test
+  void forwardsALaterUseThatPrevailsOverTheOtherSideOfAPartition() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    String server = leader.populate(1).get("client0");
+    StickEntry first = StickEntryCodec.decode(site.onlyRecord(), null);
+    Site.Balancer standby = site.new Balancer("a", "b");
+    List<SessionRecord> offered = standby.follow();
+    site.simulator.runFor(Duration.ofSeconds(5));
+    standby.haproxy.visit("client0");
+    site.await(() -> standby.link().traffic() > 0);
+    assertThat(offered).isEmpty();
+
+    Mutation move =
+        new Mutation.Put(
+            StickEntryCodec.encode(
+                new StickEntry(
+                    first.key(),
+                    first.layout(),
+                    first.usedMs() + 2000,
+                    Bytes.utf8(server.equals("a") ? "b" : "a"),
+                    first.values)));
+    site.cluster.applyAsIfCommittedByAnotherMember(move);
+    standby.endpoint.sink().changed(List.of(move));
+    standby.sync();
+
+    assertThat(offered).map(Data::of).containsExactly(new Data(server, 0));
   }
 
   @Test

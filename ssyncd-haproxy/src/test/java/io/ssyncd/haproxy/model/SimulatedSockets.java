@@ -26,6 +26,9 @@ final class SimulatedSockets {
   /** One in this many writes is delayed. The others need no thread switch, and keep runs fast. */
   private static final int DELAYED_WRITES = 8;
 
+  /** The admin socket is polled with many small writes, and their timing rarely matters. */
+  private static final int DELAYED_ADMIN_WRITES = 100;
+
   private static final int MAX_DELAY_NANOS = 1_000_000;
 
   /** The server's handler of one connection. */
@@ -65,7 +68,10 @@ final class SimulatedSockets {
         if (!isListening(address)) {
           throw new ConnectException("Connection refused");
         }
-        Connection connection = new Connection(client);
+        Connection connection =
+            new Connection(
+                client,
+                address.equals(HaproxyModel.ADMIN_SOCKET) ? DELAYED_ADMIN_WRITES : DELAYED_WRITES);
         connection.handler = listeners.get(address).apply(connection);
         open.add(connection);
         return connection;
@@ -81,7 +87,12 @@ final class SimulatedSockets {
   /** One direction of a connection. */
   private final class Pipe {
     private final Queue<Runnable> inFlight = new ArrayDeque<>();
+    private final int delayedWrites;
     private ByteBuffer arrived = ByteBuffer.allocate(0);
+
+    Pipe(int delayedWrites) {
+      this.delayedWrites = delayedWrites;
+    }
 
     void send(ByteBuffer bytes, Runnable onArrival) {
       ByteBuffer copy = ByteBuffer.allocate(bytes.remaining()).put(bytes).flip();
@@ -94,7 +105,7 @@ final class SimulatedSockets {
     }
 
     void deliver(Runnable arrival) {
-      if (inFlight.isEmpty() && simulator.random().nextInt(DELAYED_WRITES) != 0) {
+      if (inFlight.isEmpty() && simulator.random().nextInt(delayedWrites) != 0) {
         arrival.run();
       } else {
         inFlight.add(arrival);
@@ -108,14 +119,16 @@ final class SimulatedSockets {
   /** The client uses the methods of the interface, and the server uses the others. */
   final class Connection implements Connector.ByteStream {
     private final MemberRuntime client;
-    private final Pipe toServer = new Pipe();
-    private final Pipe toClient = new Pipe();
+    private final Pipe toServer;
+    private final Pipe toClient;
     private @Nullable Handler handler;
     private @Nullable CompletableFuture<Void> waiting;
     private boolean wakeUpPending;
     private boolean endOfInput;
 
-    private Connection(MemberRuntime client) {
+    private Connection(MemberRuntime client, int delayedWrites) {
+      this.toServer = new Pipe(delayedWrites);
+      this.toClient = new Pipe(delayedWrites);
       this.client = client;
     }
 

@@ -1,8 +1,8 @@
 package io.ssyncd.node.simulation;
 
 /**
- * The documented limits under which a client with a committed session may get another server. Add
- * one only for a statement in the manual.
+ * The documented limits under which a client with a committed session may get another server, or a
+ * change may be lost. Add one only for a statement in the manual.
  */
 public enum Exemption {
   /** failover.md, "After a boot": the proxy has started, and has not been restored yet. */
@@ -21,5 +21,38 @@ public enum Exemption {
    * failover.md, "What is lost when": two balancers have given the client different servers, and
    * have not agreed on one yet.
    */
-  CLIENT_USED_BOTH_SIDES
+  CLIENT_USED_BOTH_SIDES,
+
+  /** failover.md, "What is lost when": the balancer failed before its change was committed. */
+  CHANGE_NOT_COMMITTED,
+
+  /** active-active.md, "Limits": a balancer that missed a purge can lose unreplicated entries. */
+  BALANCER_MISSED_PURGE,
+
+  /** active-active.md, "Limits": a ban that was lifted while a daemon was down returns with it. */
+  BAN_LIFTED_WITHOUT_DAEMON,
+
+  /**
+   * active-active.md, "Sticky entries", and haproxy.md, "Operate": ssyncd restores a cleared entry
+   * if a fault, a reload or a handover precedes its deletion.
+   */
+  CLEAR_DISTURBED,
+
+  /** guarantees.md: without a quorum, a host restores only its own replica, which a client used. */
+  REPLICA_OUTDATED,
+
+  /** guarantees.md, 13: an active-standby balancer saw a client before it had erased its entry. */
+  PURGED_CLIENT_RETURNED,
+
+  /** failover.md, "After a boot": a reload or a daemon's restart has hidden the proxy's start. */
+  PROXY_START_UNKNOWN,
+
+  /** limitations.md, "HAProxy": a standby keeps a newer version that was never replicated. */
+  STANDBY_KEEPS_LOST_CHANGE,
+
+  /**
+   * limitations.md, "HAProxy": a clock step can expire or revert entries. The history has another
+   * fault instead.
+   */
+  CLOCK_STEP_OMITTED
 }

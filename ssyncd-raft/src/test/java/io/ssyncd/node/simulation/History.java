@@ -226,6 +226,11 @@ public final class History {
       case PARTITION ->
           fail(() -> site.partition(minorityWith(host), random.nextBoolean()), site::heal);
       case STEP_CLOCK -> {
+        if (!site.proxies.toleratesClockSteps()) {
+          site.oracle.exemptions.merge(Exemption.CLOCK_STEP_OMITTED, 1L, Long::sum);
+          injectFault();
+          return;
+        }
         Duration step = Duration.ofSeconds(pick(List.of(5, 60, 3_600)) * pick(List.of(1L, -1L)));
         fail(
             () -> hostWithBadClock.stepClock(step),

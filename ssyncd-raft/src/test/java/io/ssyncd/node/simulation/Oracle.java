@@ -73,7 +73,10 @@ final class Oracle {
   final Map<Exemption, Long> exemptions = new EnumMap<>(Exemption.class);
   long requests;
   long healthyStatuses;
-  final SessionTable committed = new SessionTable();
+
+  /** Its clock is so late that it ignores no purge as lying in the future. */
+  final SessionTable committed = new SessionTable(Map.of(), () -> NEVER);
+
   Runnable afterCommit = () -> {};
 
   private final Site site;
@@ -84,6 +87,9 @@ final class Oracle {
 
   /** When each host last worked. */
   private final long[] lastWorked;
+
+  /** When each host's daemon was last down or paused. */
+  private final long[] lastInactive;
 
   /** Each proxy must have the sessions that were committed before this time. */
   private final long[] owesUntil;
@@ -96,6 +102,7 @@ final class Oracle {
   Oracle(Site site) {
     this.site = site;
     this.workingSince = new long[site.hosts.size()];
+    this.lastInactive = new long[site.hosts.size()];
     this.lastWorked = new long[site.hosts.size()];
     this.owesUntil = new long[site.hosts.size()];
     this.trackValues = new int[site.hosts.size()];
@@ -122,7 +129,12 @@ final class Oracle {
               && (host.witness || host.proxyRuns);
       workingSince[i] =
           works ? Math.max(Math.min(workingSince[i], now), host.proxyChangedNanos) : NEVER;
-      if (host.isDaemonActive() && (host.witness || host.proxyRuns) && !site.partitioned) {
+      if (!host.isDaemonActive()) {
+        lastInactive[i] = now;
+      }
+      // A daemon that resumes needs time to notice that its proxy has died meanwhile.
+      boolean resumed = now - lastInactive[i] < DETECTION_NANOS / 4;
+      if (host.isDaemonActive() && (host.witness || host.proxyRuns || resumed) && !site.partitioned) {
         lastWorked[i] = now;
       }
       if (now - workingSince[i] >= CATCH_UP_NANOS) {

@@ -1,0 +1,436 @@
+package io.ssyncd.haproxy.model;
+
+import io.ssyncd.haproxy.model.HaproxyProxies.Balancer;
+import io.ssyncd.haproxy.model.HaproxyProxies.Data;
+import io.ssyncd.node.simulation.Exemption;
+import io.ssyncd.node.simulation.History;
+import io.ssyncd.node.simulation.SiteView;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.Random;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Adds clients that are tracked, banned, cleared and purged, and checks them against the guides.
+ * Each client has one {@link Action} at a time, most often during a fault. It then either keeps
+ * sending requests or stays idle, until the site has been undisturbed for a while.
+ *
+ * <ul>
+ *   <li>Every change of the committed entry is the action's result, which is never undone.
+ *   <li>In an undisturbed site, the result is committed, and every proxy has the committed entry.
+ * </ul>
+ */
+final class StickTableWorkload {
+  private static final int CLIENTS = 16;
+  private static final int TICK_MS = 100;
+  private static final long LAST_ACTION_MS = History.LENGTH.minusSeconds(90).toMillis();
+  private static final long LAST_CHECK_MS = History.LENGTH.minusSeconds(1).toMillis();
+
+  /** Covers three periodic reads, and the catch-up after a fault. */
+  private static final long SETTLE_MS = 8000;
+
+  /** How long active-active balancers wait for each other's {@code clear table}. */
+  private static final long CLEAR_WINDOW_MS = 30_000;
+
+  private enum Action {
+    NONE,
+    /** A client without a server gets one, and a tracking rule may then see it elsewhere. */
+    ARRIVE,
+    BAN,
+    LIFT,
+    /** {@code clear table} on one balancer, which is a standby if there are any. */
+    CLEAR_ONE,
+    CLEAR_ALL,
+    PURGE
+  }
+
+  private final SiteView site;
+  private final HaproxyProxies proxies;
+  private final List<Balancer> balancers;
+  private final boolean activeActive;
+  private final Random random;
+  private final List<Client> clients = new ArrayList<>();
+
+  /** When each balancer last had no running daemon. */
+  private final long[] daemonDownMs;
+
+  /** When each balancer last lacked a daemon, a quorum or a proxy that was past its start. */
+  private final long[] cutOffMs;
+
+  /** When any balancer was last cut off, or the leader changed. */
+  private long disturbedMs;
+
+  private int leader = -1;
+  private int purgesLeft = 2;
+  private OptionalLong lastPurge = OptionalLong.empty();
+  private long purgedMs = -1;
+
+  StickTableWorkload(SiteView site, HaproxyProxies proxies, List<Balancer> balancers) {
+    this.site = site;
+    this.proxies = proxies;
+    this.balancers = balancers;
+    this.activeActive = proxies.isActiveActive();
+    this.random = site.simulator().random();
+    this.daemonDownMs = new long[balancers.size()];
+    this.cutOffMs = new long[balancers.size()];
+  }
+
+  void start() {
+    for (int i = 0; i < CLIENTS; i++) {
+      clients.add(new Client(SiteView.FIRST_CLIENT + i));
+    }
+    site.afterEachCommit(this::onCommit);
+    tick();
+  }
+
+  private void tick() {
+    site.simulator().after(Duration.ofMillis(TICK_MS), this::tick);
+    observeFaults();
+    if (purgesLeft > 0 && isActionDue(/* rarity= */ 4)) {
+      purge();
+    }
+    clients.forEach(Client::tick);
+  }
+
+  private void observeFaults() {
+    if (site.leader() != leader) {
+      leader = site.leader();
+      disturbedMs = nowMs();
+    }
+    for (Balancer balancer : balancers) {
+      int i = balancer.index;
+      if (!site.daemonRuns(i)) {
+        daemonDownMs[i] = nowMs();
+      }
+      boolean works = leader >= 0 && site.isConnected(i, leader) && balancer.isFilled();
+      cutOffMs[i] =
+          Math.max(works ? cutOffMs[i] : nowMs(), Math.max(daemonDownMs[i], balancer.changedMs));
+      disturbedMs = Math.max(disturbedMs, cutOffMs[i]);
+    }
+  }
+
+  private boolean isActionDue(int rarity) {
+    int meanTicks = nowMs() - disturbedMs < 1000 ? 60 : 300;
+    return nowMs() < LAST_ACTION_MS && random.nextInt(rarity * meanTicks) == 0;
+  }
+
+  private void onCommit() {
+    observeFaults();
+    OptionalLong purge = site.committed().clearedOrPurgedAtMs(HaproxyProxies.TABLE);
+    if (!purge.equals(lastPurge)) {
+      lastPurge = purge;
+      purgedMs = nowMs();
+    }
+    clients.forEach(Client::onCommit);
+  }
+
+  /** Only a ban shows whether a returning client has its old entry. */
+  private void purge() {
+    List<Client> banned =
+        clients.stream().filter(each -> each.isFree() && each.settled.tag() != 0).limit(3).toList();
+    Balancer balancer = pick(balancers);
+    if (!banned.isEmpty() && site.daemonRuns(balancer.index)) {
+      purgesLeft--;
+      banned.forEach(each -> each.begin(Action.PURGE, balancer));
+      site.purge(
+          balancer.index,
+          banned.stream().map(each -> each.key).collect(Collectors.toSet()),
+          report ->
+              banned.forEach(
+                  each ->
+                      each.require(
+                          each.action != Action.PURGE || each.done, "survived its purge")));
+    }
+  }
+
+  private final class Client {
+    final int number;
+    final String cookie;
+    final SessionKey key;
+
+    /** The entry that all balancers had before the action. */
+    Data settled = Data.NONE;
+
+    Data committed = Data.NONE;
+    @Nullable SessionRecord record;
+    Action action = Action.NONE;
+    Balancer actor = balancers.get(0);
+    long beganMs;
+    boolean busy;
+
+    /** When the wait for the next check began. A request that changes the entry restarts it. */
+    long quietSinceMs;
+
+    /** Whether the action's result was ever committed. */
+    boolean done;
+
+    /** The balancers that have used the entry since it settled. */
+    final Set<Balancer> users = new HashSet<>();
+
+    /** The balancers that had lost the entry in a restart when they used it. */
+    final Set<Balancer> unrestored = new HashSet<>();
+
+    long settledMs;
+    final Set<String> givenServers = new HashSet<>();
+
+    /** A limit whose conditions have been met since the entry settled. */
+    @Nullable Exemption limit;
+
+    Client(int number) {
+      this.number = number;
+      this.cookie = HaproxyProxies.cookieOf(number);
+      this.key = proxies.keyOf(number);
+    }
+
+    boolean isFree() {
+      return action == Action.NONE && limit == null;
+    }
+
+    void tick() {
+      noteLimits();
+      long waitMs =
+          SETTLE_MS + (activeActive && isClear() && !done ? CLEAR_WINDOW_MS + SETTLE_MS : 0);
+      if (nowMs() - Math.max(quietSinceMs, disturbedMs) >= waitMs) {
+        settle();
+        return;
+      }
+      require(nowMs() < LAST_CHECK_MS || isFree(), "has not settled");
+      if (isFree() && isActionDue(/* rarity= */ 1)) {
+        act();
+      } else if (busy && random.nextInt(nowMs() - disturbedMs < 1000 ? 20 : 200) == 0) {
+        request(/* denied= */ random.nextBoolean());
+      }
+    }
+
+    private boolean isClear() {
+      return action == Action.CLEAR_ONE || action == Action.CLEAR_ALL;
+    }
+
+    private void act() {
+      Balancer balancer = pickServing();
+      if (balancer == null) {
+        return;
+      }
+      int choice = random.nextInt(12);
+      if (settled.server() == null && choice < 9) {
+        begin(Action.ARRIVE, balancer);
+        send(balancer, /* denied= */ false);
+        within(3000, () -> request(/* denied= */ true));
+      } else if (settled.server() == null || choice < 9) {
+        if (settled.tag() == 0 || balancer.dataOf(cookie).equals(settled)) {
+          begin(settled.tag() == 0 ? Action.BAN : Action.LIFT, balancer);
+          run(balancer, "set table shop key " + cookie + " data.gpt0 " + (1 - settled.tag()));
+        }
+      } else if (choice < 11) {
+        begin(Action.CLEAR_ALL, balancer);
+        balancers.forEach(each -> within(1500, () -> run(each, "clear table shop key " + cookie)));
+      } else {
+        Balancer target = pick(balancers);
+        if (activeActive || target.index != leader) {
+          begin(Action.CLEAR_ONE, target);
+          run(target, "clear table shop key " + cookie);
+        }
+      }
+    }
+
+    void begin(Action next, Balancer balancer) {
+      action = next;
+      actor = balancer;
+      beganMs = nowMs();
+      quietSinceMs = beganMs;
+      busy = !isClear() && random.nextBoolean();
+      site.trace(number, "begins " + next + " on " + balancer + (busy ? "" : ", and stays idle"));
+      for (int i = 0; busy && i < 4; i++) {
+        // These requests race with the action's replication.
+        within(20, () -> request(/* denied= */ random.nextBoolean()));
+      }
+    }
+
+    private void run(Balancer balancer, String command) {
+      if (balancer.haproxy.isRunning()) {
+        site.trace(number, "has \"" + command + "\" run on " + balancer);
+        noteUse(balancer);
+        balancer.haproxy.command(command);
+      }
+    }
+
+    private void request(boolean denied) {
+      Balancer balancer = pickServing();
+      if (balancer != null) {
+        send(balancer, denied);
+      }
+    }
+
+    /** A tracking rule sees every request, and a denied one reaches no server. */
+    private void send(Balancer balancer, boolean denied) {
+      Data found = balancer.dataOf(cookie);
+      noteUse(balancer);
+      balancer.haproxy.track(cookie);
+      boolean mayGetServer = settled.server() != null || action == Action.ARRIVE;
+      if (!denied && mayGetServer) {
+        givenServers.add(balancer.haproxy.visit(cookie));
+      }
+      Data left = balancer.dataOf(cookie);
+      if (!left.equals(committed) || !found.equals(committed) || (action != Action.NONE && !done)) {
+        site.trace(number, "finds " + found + " on " + balancer + ", and leaves " + left);
+      }
+      if (!left.equals(found)) {
+        quietSinceMs = nowMs();
+      }
+      boolean outdated =
+          action != Action.NONE && (!isResult(found) || (done && !found.equals(committed)));
+      if (!activeActive && outdated && (done || !balancer.equals(actor))) {
+        limit = Exemption.CLIENT_USED_BOTH_SIDES;
+      }
+    }
+
+    private void noteUse(Balancer balancer) {
+      users.add(balancer);
+      Data found = balancer.dataOf(cookie);
+      if (balancer.startedMs >= settledMs && !found.equals(committed)) {
+        unrestored.add(balancer);
+        boolean oldBan = found.tag() > settled.tag() && action != Action.BAN;
+        if (oldBan
+            || (found.server() != null
+                && !found.server().equals(settled.server())
+                && !givenServers.contains(found.server()))) {
+          limit = Exemption.REPLICA_OUTDATED;
+        }
+      }
+    }
+
+    private boolean isResult(Data data) {
+      return switch (action) {
+        case NONE, CLEAR_ONE -> data.equals(settled);
+        case ARRIVE -> data.tag() == settled.tag() && givenServers.contains(data.server());
+        case BAN, LIFT -> data.equals(new Data(settled.server(), 1 - settled.tag()));
+        case CLEAR_ALL -> data.equals(Data.NONE);
+        case PURGE ->
+            data.tag() == 0 && (data.server() == null || givenServers.contains(data.server()));
+      };
+    }
+
+    private void noteLimits() {
+      boolean changesOneProxy =
+          action == Action.ARRIVE || action == Action.BAN || action == Action.LIFT;
+      if (changesOneProxy && !done) {
+        if (actor.changedMs >= beganMs
+            || (!activeActive && daemonDownMs[actor.index] >= beganMs - 1000)) {
+          limit = Exemption.CHANGE_NOT_COMMITTED;
+        } else if (purgedMs >= beganMs - 5000
+            && cutOffMs[actor.index] >= purgedMs
+            && record == null) {
+          limit = Exemption.BALANCER_MISSED_PURGE;
+        }
+      }
+      for (Balancer each : unrestored) {
+        if (!activeActive && Math.max(each.changedMs, each.daemonEndedMs) > each.startedMs) {
+          limit = Exemption.PROXY_START_UNKNOWN;
+        }
+      }
+      if (!activeActive && action == Action.PURGE && busy) {
+        limit = Exemption.PURGED_CLIENT_RETURNED;
+      }
+      if (action == Action.CLEAR_ALL && disturbedMs >= beganMs - 1000 && !done) {
+        limit = Exemption.CLEAR_DISTURBED;
+      }
+      if (activeActive && (action == Action.LIFT || (action == Action.PURGE && busy))) {
+        for (long downMs : daemonDownMs) {
+          limit = downMs >= beganMs - 1000 ? Exemption.BAN_LIFTED_WITHOUT_DAEMON : limit;
+        }
+      }
+    }
+
+    void onCommit() {
+      SessionRecord next = site.committed().get(key);
+      if (Objects.equals(next, record)) {
+        return;
+      }
+      noteLimits();
+      record = next;
+      Data previous = committed;
+      committed = Data.of(next);
+      if (!committed.equals(previous)) {
+        site.trace(number, "is committed as " + committed);
+        boolean moved =
+            activeActive
+                && previous.server() != null
+                && committed.server() != null
+                && !previous.server().equals(committed.server());
+        // The leader deletes an entry again if the purge has overtaken its change.
+        boolean racesWithPurge = action == Action.PURGE && busy && nowMs() - purgedMs < 1000;
+        require(
+            limit != null || racesWithPurge || (isResult(committed) && !moved),
+            "changed from " + previous + " to " + committed);
+        done |= isResult(committed);
+      }
+    }
+
+    private void settle() {
+      for (Balancer balancer : balancers) {
+        Data local = balancer.dataOf(cookie);
+        if (!local.equals(committed)) {
+          require(
+              !activeActive
+                  && users.contains(balancer)
+                  && daemonDownMs[balancer.index] >= settledMs
+                  && balancer.index != leader,
+              "is " + local + " on " + balancer + ", but committed as " + committed);
+          site.count(Exemption.STANDBY_KEEPS_LOST_CHANGE);
+          // A failover would revive that version, so the client takes no further part.
+          clients.set(clients.indexOf(this), new Client(number + CLIENTS));
+          return;
+        }
+      }
+      // A purge that failed has told its operator so.
+      if (!isResult(committed) && (action != Action.PURGE || done)) {
+        require(limit != null, "has settled as " + committed);
+        site.count(limit);
+      }
+      settled = committed;
+      action = Action.NONE;
+      quietSinceMs = nowMs();
+      done = false;
+      limit = null;
+      givenServers.clear();
+      users.clear();
+      unrestored.clear();
+      settledMs = nowMs();
+    }
+
+    void require(boolean condition, String failure) {
+      if (!condition) {
+        throw site.violation(
+            number,
+            "After the action %s, the entry of client %s %s.".formatted(action, number, failure));
+      }
+    }
+  }
+
+  /** Returns a balancer that would handle a request at once, or null. */
+  private @Nullable Balancer pickServing() {
+    List<Integer> serving = site.serving();
+    Balancer balancer = serving.isEmpty() ? null : balancers.get(pick(serving));
+    return balancer == null || balancer.isHolding() ? null : balancer;
+  }
+
+  private void within(int maxMs, Runnable task) {
+    site.simulator().after(Duration.ofNanos(random.nextLong(maxMs * 1_000_000L)), task);
+  }
+
+  private <T> T pick(List<T> choices) {
+    return choices.get(random.nextInt(choices.size()));
+  }
+
+  private long nowMs() {
+    return site.simulator().nanos() / 1_000_000;
+  }
+}
