@@ -30,7 +30,7 @@ public final class PublicApi {
 
   /** Packages whose classes are public only so that other ssyncd packages can use them. */
   private static final String INTERNAL =
-      "io\\.ssyncd\\.(log\\.atomix\\.[a-z]+|log\\.(concurrent|file|io|net|process|space)|sink\\.readiness|embed\\.internal|(source|sink)\\.haproxy|source\\.(iptables|readiness|settings|socket|start)|table\\.packed|node\\.(?!diff\\.|history\\.)[a-z]+)\\..*";
+      "io\\.ssyncd\\.(log\\.atomix\\.[a-z]+|log\\.(collect|concurrent|file|io|net|process|space)|sink\\.readiness|embed\\.internal|(source|sink)\\.haproxy|source\\.(iptables|readiness|settings|socket|start)|table\\.packed|node\\.(?!diff\\.|history\\.)[a-z]+)\\..*";
 
   /**
    * The daemon's types that a plug-in uses. They are named as strings, so that a rename in an IDE
