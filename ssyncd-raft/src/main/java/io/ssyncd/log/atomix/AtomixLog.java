@@ -220,6 +220,7 @@ public final class AtomixLog implements ReplicatedLog {
     }
     return member
         .proposals
+        .pipeline
         .submit(PendingOperation.forProposal(entry, tuning.proposalTimeout()))
         .thenApply(done -> new Committed(done.index(), Outcome.ofCode(done.result()[0] & 0xff)));
   }
@@ -235,10 +236,12 @@ public final class AtomixLog implements ReplicatedLog {
     // paper.
     return member
         .proposals
+        .pipeline
         .submit(PendingOperation.forReadBarrier(tuning.proposalTimeout()))
         .thenCompose(
             done ->
                 member
+                    .proposals
                     .applied
                     .whenApplied(ByteBuffer.wrap(done.result()).getLong())
                     .orTimeout(tuning.proposalTimeout().toMillis(), TimeUnit.MILLISECONDS))
@@ -300,14 +303,14 @@ public final class AtomixLog implements ReplicatedLog {
   public CompletableFuture<Void> addMember(String name, LogConfig.MemberAddress address) {
     return changeMembership(
         () -> new MemberListChange.AddOrUpdateMember(name, address),
-        LocalRaftMember::changeMembershipWithoutForce);
+        (member, add) -> member.cluster.changeMembershipWithoutForce(add));
   }
 
   @Override
   public CompletableFuture<Void> removeMember(String name, boolean force) {
     return changeMembership(
         () -> new MemberListChange.RemoveMember(name),
-        (member, remove) -> member.changeMembership(remove, force));
+        (member, remove) -> member.cluster.changeMembership(remove, force));
   }
 
   private CompletableFuture<Void> changeMembership(
@@ -346,13 +349,13 @@ public final class AtomixLog implements ReplicatedLog {
   @Override
   public @Nullable String outside() {
     LocalRaftMember member = localMember;
-    return member == null || member.isStopped() ? null : member.describeWhyNotInCluster();
+    return member == null || member.isStopped() ? null : member.cluster.describeWhyNotInCluster();
   }
 
   @Override
   public @Nullable String failure(String other) {
     LocalRaftMember member = localMember;
-    return member == null || member.isStopped() ? null : member.connectionFailure(other);
+    return member == null || member.isStopped() ? null : member.cluster.connectionFailure(other);
   }
 
   @Override

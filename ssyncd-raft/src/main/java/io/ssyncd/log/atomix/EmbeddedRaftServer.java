@@ -27,16 +27,8 @@ import io.ssyncd.log.atomix.client.PendingOperation;
 import io.ssyncd.log.atomix.codec.WireFormat;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
-import io.ssyncd.log.atomix.guard.CheckQuorum;
-import io.ssyncd.log.atomix.guard.CommitIndexAdvancer;
-import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
-import io.ssyncd.log.atomix.guard.ElectionEligibility;
-import io.ssyncd.log.atomix.guard.ExtraHeartbeats;
 import io.ssyncd.log.atomix.guard.LeaderHeartbeats;
-import io.ssyncd.log.atomix.guard.RaftConfigurationTracker;
-import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
 import io.ssyncd.log.atomix.guard.SafetyEnforcingRaftProtocol;
-import io.ssyncd.log.atomix.guard.StaggeredElectionTimer;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
@@ -44,16 +36,13 @@ import io.ssyncd.log.atomix.server.ClusterJoiner;
 import io.ssyncd.log.atomix.server.LeadershipTransferRequester;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
-import io.ssyncd.log.atomix.server.RollbackDetector;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
-import io.ssyncd.log.atomix.storage.BackupInstaller;
 import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
 import io.ssyncd.log.concurrent.AdaptiveTicker;
-import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -102,16 +91,11 @@ final class EmbeddedRaftServer {
   private final SnapshotTaker snapshots;
   private final FollowerCatchUp catchUp;
   private final SnapshotReceiver snapshotReceiver;
-  private final ClusterJoiner joinState;
-  private final RollbackDetector rollbacks;
-  private final ElectionEligibility eligibility;
-  private final CommitIndexNotifier commitNotifier;
 
   private final Consumer<RaftRoleLeaderAndTerm> onViewChanged;
   private final String name;
   private final AdaptiveTicker ticker;
-  private final StaggeredElectionTimer electionTimer;
-  private final ExtraHeartbeats extraHeartbeats;
+  private final ElectionGuards elections;
   private volatile RaftRoleLeaderAndTerm view = RaftRoleLeaderAndTerm.NONE;
   private volatile boolean started;
   private volatile long lastProgressNanos;
@@ -194,11 +178,16 @@ final class EmbeddedRaftServer {
     context.setHeartbeatInterval(config.heartbeat());
     context.setSessionTimeout(tuning.sessionTimeout());
     thread = new RaftThreadExecutor(context);
-    RaftConfigurationTracker configurations = new RaftConfigurationTracker(config, context);
-    commitNotifier = new CommitIndexNotifier(context, protocol::sendAppendWithoutLogSync);
-    eligibility =
-        new ElectionEligibility(
-            context, configurations, lostLog, commitNotifier, dependencies.lastContact());
+    elections =
+        new ElectionGuards(
+            config,
+            dependencies,
+            context,
+            protocol,
+            lostLog,
+            requestTimeout,
+            this::voters,
+            this::refreshRoleLeaderAndTerm);
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
     Supplier<CompletableFuture<?>> appendNoOp =
         () ->
@@ -210,42 +199,6 @@ final class EmbeddedRaftServer {
             context, network, dependencies.lastContact(), guards.counters(), space, appendNoOp);
     snapshotReceiver = new SnapshotReceiver(context, space);
     protocol.setCatchUp(catchUp, snapshotReceiver);
-    protocol.setElectionEligibility(eligibility);
-    rollbacks =
-        new RollbackDetector(
-            config,
-            context,
-            context::hasAllReportedCommits,
-            dependencies.transport(),
-            requestTimeout,
-            membership,
-            eligibility,
-            lostLog);
-    protocol.setRollbackCheck(rollbacks::exchangeWith);
-    protocol.pausePreVotesWhile(context::isAwaitingSlowVotes);
-    extraHeartbeats =
-        new ExtraHeartbeats(
-            context,
-            eligibility.heartbeats(),
-            dependencies.lastContact(),
-            flushes,
-            protocol::sendAppendWithoutLogSync,
-            DeadlineTimer.schedulerOf(dependencies.probeThread()),
-            System::nanoTime);
-    electionTimer =
-        new StaggeredElectionTimer(
-            context, dependencies.lastContact(), () -> membership.memberList().members());
-
-    joinState =
-        new ClusterJoiner(
-            context,
-            configurations,
-            lostLog,
-            eligibility,
-            membership,
-            new BackupInstaller(config, context, guards.ackRecorder(), dependencies.backup()),
-            flushes,
-            this::refreshRoleLeaderAndTerm);
     reconfiguration =
         new RaftConfigurationReconciler(
             config,
@@ -265,39 +218,21 @@ final class EmbeddedRaftServer {
             catchUp::firstNeededIndex,
             appendNoOp,
             guards.fatalErrorHandler());
-
-    RaftStallWatchdog liveness =
-        new RaftStallWatchdog(
-            context,
-            dependencies.lastContact(),
-            dependencies.isReachable(),
-            eligibility::mayStandForElection);
-    CommitIndexAdvancer commits =
-        new CommitIndexAdvancer(context, dependencies.lastContact(), eligibility.leaderInternals());
-    CheckQuorum quorum =
-        new CheckQuorum(
-            context,
-            () ->
-                dependencies
-                        .lastContact()
-                        .hadQuorumContactWithin(
-                            voters(),
-                            name,
-                            config.electionTimeout().plus(flushes.timers().peerAllowance()))
-                    // Followers flush several times before their first response to a new leader.
-                    || context.isTermYoungerThan(flushes.timers().operationAllowance()),
-            System.nanoTime());
     PeriodicRaftTasks periodicTasks =
         new PeriodicRaftTasks(guards.counters().failedTicks)
-            .add("check the commit index", commits::advanceCommitIndex)
+            .add("check the commit index", elections.commits::advanceCommitIndex)
             .add("update the cluster view", this::refreshRoleLeaderAndTerm)
-            .add("check that a leader exists", liveness::recoverStalledElectionOrReplication)
-            .add("check the leader's quorum", () -> quorum.stepDownIfQuorumLost(System.nanoTime()))
+            .add(
+                "check that a leader exists",
+                elections.liveness::recoverStalledElectionOrReplication)
+            .add(
+                "check the leader's quorum",
+                () -> elections.quorum.stepDownIfQuorumLost(System.nanoTime()))
             .add("check the outgoing snapshots", catchUp::cancelObsoleteTransfers)
             .add("check the incoming snapshot", snapshotReceiver::discardAbandonedTransfer)
             .add("take snapshots", () -> snapshots.tick(System.nanoTime()))
-            .add("mark the progress", rollbacks::markProgressIfDue)
-            .add("end a rollback's restriction", rollbacks::liftRestrictionIfLevel)
+            .add("mark the progress", elections.rollbacks::markProgressIfDue)
+            .add("end a rollback's restriction", elections.rollbacks::liftRestrictionIfLevel)
             .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncIsDisabled);
     // The stall detectors must run at least once per election timeout.
@@ -313,15 +248,15 @@ final class EmbeddedRaftServer {
     context.setCommitListener(
         () -> {
           recovery.onCommit();
-          commitNotifier.onCommit();
-          commits.recordCommitProgress();
-          rollbacks.markProgressIfDue();
+          elections.commitNotifier.onCommit();
+          elections.commits.recordCommitProgress();
+          elections.rollbacks.markProgressIfDue();
           ticker.onEvent();
         });
   }
 
   void setAnnounceEveryCommit(boolean enabled) {
-    commitNotifier.setAnnounceEveryCommit(enabled);
+    elections.commitNotifier.setAnnounceEveryCommit(enabled);
   }
 
   /**
@@ -329,11 +264,11 @@ final class EmbeddedRaftServer {
    * part in Raft.
    */
   void start(Duration timeout) throws TimeoutException {
-    LeaderHeartbeats heartbeats = eligibility.heartbeats();
+    LeaderHeartbeats heartbeats = elections.eligibility.heartbeats();
     PeriodicRaftTasks sendHeartbeats =
         new PeriodicRaftTasks(guards.counters().failedTicks)
             .add("send heartbeats", heartbeats::sendHeartbeats)
-            .add("update the extra heartbeats", extraHeartbeats::update);
+            .add("update the extra heartbeats", elections.extraHeartbeats::update);
     context.addRoleChangeListener(role -> heartbeats.onRoleChanged(sendHeartbeats::run));
     context.addRoleChangeListener(role -> refreshRoleLeaderAndTerm());
     context.setLeaderLostListener(this::refreshRoleLeaderAndTerm);
@@ -346,8 +281,8 @@ final class EmbeddedRaftServer {
           lastProgressNanos = System.nanoTime();
           started = true;
           recovery.start();
-          rollbacks.start();
-          if (joinState.hasJoined()) {
+          elections.rollbacks.start();
+          if (elections.joinState.hasJoined()) {
             context.transition(context.getCluster().getMember().getType());
           }
           ticker.start();
@@ -357,7 +292,7 @@ final class EmbeddedRaftServer {
   }
 
   ClusterJoiner clusterJoiner() {
-    return joinState;
+    return elections.joinState;
   }
 
   /**
@@ -367,7 +302,8 @@ final class EmbeddedRaftServer {
    * @return the task's result; fails with {@link LogUnavailableException} if the log is closed
    */
   <T> CompletableFuture<T> readLogOnRaftThread(Function<RaftLog, T> task) {
-    return eligibility
+    return elections
+        .eligibility
         .callOnRaftThread(
             () -> closed ? Optional.<T>empty() : Optional.of(task.apply(context.getLog())))
         .thenCompose(
@@ -385,7 +321,7 @@ final class EmbeddedRaftServer {
 
   /** Runs a task on the Raft thread. A null result becomes an empty optional. */
   <T> CompletableFuture<Optional<T>> callOnRaftThread(Supplier<@Nullable T> task) {
-    return eligibility.callOnRaftThread(() -> Optional.ofNullable(task.get()));
+    return elections.eligibility.callOnRaftThread(() -> Optional.ofNullable(task.get()));
   }
 
   private void storeAcknowledgedIndexIfFsyncIsDisabled() {
@@ -403,8 +339,8 @@ final class EmbeddedRaftServer {
     RaftRoleLeaderAndTerm now = readRoleLeaderAndTerm();
     if (!now.equals(view)) {
       view = now;
-      electionTimer.restart();
-      extraHeartbeats.update();
+      elections.electionTimer.restart();
+      elections.extraHeartbeats.update();
       ticker.onEvent();
       onViewChanged.accept(now);
     }
@@ -495,8 +431,8 @@ final class EmbeddedRaftServer {
         });
     snapshots.stop();
     snapshotReceiver.stop();
-    rollbacks.stop();
-    joinState.backup().discardPrepared();
+    elections.rollbacks.stop();
+    elections.joinState.backup().discardPrepared();
     view = RaftRoleLeaderAndTerm.NONE;
   }
 
@@ -508,7 +444,7 @@ final class EmbeddedRaftServer {
   /** Closes the Raft server's files. Must run on the Raft thread. */
   private void closeFiles(ShutdownSequence shutdown) {
     closed = true;
-    electionTimer.stop();
+    elections.electionTimer.stop();
     shutdown
         .runStep("the Raft membership", context.getCluster()::close)
         .runStep("the commit index file", recovery::close)
@@ -542,7 +478,7 @@ final class EmbeddedRaftServer {
       }
       case CANDIDATE -> Role.CANDIDATE;
       case FOLLOWER, PROMOTABLE, PASSIVE -> leader == null ? Role.CANDIDATE : Role.FOLLOWER;
-      case INACTIVE -> started && !joinState.hasJoined() ? Role.CANDIDATE : Role.INACTIVE;
+      case INACTIVE -> started && !elections.joinState.hasJoined() ? Role.CANDIDATE : Role.INACTIVE;
     };
   }
 

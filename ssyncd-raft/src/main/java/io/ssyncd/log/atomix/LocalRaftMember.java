@@ -1,29 +1,24 @@
 package io.ssyncd.log.atomix;
 
-import io.atomix.cluster.MemberId;
 import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
-import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
-import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
-import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.base.SlowDiskTimers;
-import io.ssyncd.log.atomix.client.ProposalPipeline;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
@@ -34,19 +29,10 @@ import io.ssyncd.log.atomix.peers.PeerAdmission;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
-import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.server.LogListenerNotifier;
-import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
-import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
-import io.ssyncd.log.atomix.storage.AcknowledgedIndexRecorder;
-import io.ssyncd.log.atomix.storage.DiskSpaceMonitor;
-import io.ssyncd.log.atomix.storage.DurabilityGate;
-import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
-import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogSyncer;
-import io.ssyncd.log.atomix.storage.SlowDiskWarning;
 import io.ssyncd.log.concurrent.Threads;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -55,7 +41,6 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -78,35 +63,30 @@ final class LocalRaftMember {
    */
   private static final int QUORUM_TIMEOUTS = 2;
 
-  private final LogConfig config;
-  private final AtomixTuning tuning;
+  final LogConfig config;
+  final AtomixTuning tuning;
   private final Transport transport;
   private final VoteAndAckFiles ledgers;
   private final ScheduledExecutorService proposalThread;
   private final ScheduledExecutorService syncThread;
   private final ScheduledExecutorService listenerThread;
   private final LogListenerNotifier listenerNotifier;
-  private final LeaderChangeLogger leaderChangeLogger;
   private final LastContactTracker lastContact = new LastContactTracker();
   private final AtomicBoolean stopped = new AtomicBoolean();
-  private final DiskSpaceMonitor diskSpaceMonitor;
-  private final SlowDiskWarning slowDisk;
   final FlushMonitor flushes = new FlushMonitor(System::nanoTime);
   final RaftLogEventCounters counters = new RaftLogEventCounters();
   private volatile RaftRoleLeaderAndTerm lastView = RaftRoleLeaderAndTerm.NONE;
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
   final ScheduledExecutorService probeThread;
-  final AppliedIndexTracker applied;
   final RaftPeerProber peers;
   final MemberToMemberRpc directRequests;
-  private final Membership membership;
+  final Membership membership;
   private final PeerAdmission admission;
-  private final ClusterBootstrap clusterBootstrap;
-  private final IdentityMonitor identityMonitor;
-  private final MemberChangeClient changeClient;
   final EmbeddedRaftServer raftServer;
-  private final RemovalTracker removal;
-  final ProposalPipeline proposals;
+
+  final LocalMembership cluster;
+  private final LogDisk logDisk;
+  final ProposalPath proposals;
 
   /** Pending entries without a commit for this long mean that there is no quorum. */
   private final Duration maxCommitAge;
@@ -143,69 +123,34 @@ final class LocalRaftMember {
     probeThread = newSingleThreadScheduler("ssyncd-peers-" + config.member());
     syncThread = newSingleThreadScheduler("ssyncd-sync-" + config.member());
     listenerThread = newSingleThreadScheduler("ssyncd-events-" + config.member());
-    listenerNotifier = new LogListenerNotifier(listener, listenerThread);
-    leaderChangeLogger = new LeaderChangeLogger(config.member(), this::hasRecentLeaderContact);
-    applied = new AppliedIndexTracker(proposalThread);
+    listenerNotifier =
+        new LogListenerNotifier(
+            listener, listenerThread, config.member(), this::hasRecentLeaderContact);
     membership = new Membership(config);
     peers = new RaftPeerProber(config, transport, flushes, probeThread);
     directRequests = new MemberToMemberRpc(transport);
-    removal =
-        new RemovalTracker(
-            config,
-            membership,
-            transport,
-            peers,
-            this::hasJoined,
-            () -> status().quorum(),
-            this::isConfigurationCommitted);
+    String rejectedBy = LocalMembership.readRejection(config);
     admission = new PeerAdmission(config, membership, transport, peers);
     FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
-    StateMachineServiceType type =
-        new StateMachineServiceType(new StateMachineAdapter(machine, applied, membership, halt));
-    LocalRaftRequestHandlers local = new LocalRaftRequestHandlers();
-    diskSpaceMonitor =
-        new DiskSpaceMonitor(
-            new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience()),
-            this::transferLeadership,
-            halt);
-    slowDisk = new SlowDiskWarning(config.directory(), flushes);
-    AcknowledgedIndexRecorder ledger =
-        new AcknowledgedIndexRecorder(disk, logEnd, ledgers.acks(), flushes);
-    LogSyncer syncer = new LogSyncer(disk == null ? null : ledger, syncThread, halt, counters);
-
+    FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
+    logDisk = new LogDisk(this, space, disk, ledgers, logEnd, syncThread, halt);
     proposals =
-        new ProposalPipeline(
-            local,
-            MemberId.from(config.member()),
-            type,
-            proposalThread,
-            () -> lastView.leader() != null,
-            counters,
-            flushes,
-            ReplicatedLog.MAX_WAITING,
-            tuning.sessionTimeout());
+        new ProposalPath(this, machine, proposalThread, halt, () -> lastView.leader() != null);
     raftServer =
         new EmbeddedRaftServer(
             config,
             tuning,
             new EmbeddedRaftServer.Dependencies(
                 transport,
-                type,
-                local,
+                proposals.serviceType,
+                proposals.localServer,
                 membership,
                 lastContact,
                 ledgers,
-                new DurabilityTrackingLogWriter.LogWriteComponents(
-                    logEnd,
-                    ledger,
-                    syncer,
-                    new DurabilityGate(syncer, ledger),
-                    flushes,
-                    counters,
-                    halt),
+                logDisk.writes,
                 peers::isReachable,
                 probeThread,
-                proposals::submit,
+                proposals.pipeline::submit,
                 this::onRaftStateChanged,
                 backup));
     // An idle follower learns of progress only from heartbeats, which may be configured to be rare.
@@ -213,61 +158,31 @@ final class LocalRaftMember {
         Collections.max(
             List.of(
                 tuning.proposalTimeout(), config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS)));
-    clusterBootstrap =
-        new ClusterBootstrap(
-            config, transport, membership, raftServer.clusterJoiner(), halt, flushes, probeThread);
-    transport.setRouter(clusterBootstrap.guard);
-    identityMonitor =
-        new IdentityMonitor(
-            config,
-            membership,
-            admission,
-            raftServer,
-            clusterBootstrap.poller,
-            peers::isReachable,
-            () -> status().quorum());
-    changeClient = new MemberChangeClient(config, this, transport);
+    cluster = new LocalMembership(this, transport, admission, halt, rejectedBy);
   }
 
   void start() throws TimeoutException {
+    PeriodicRaftTasks checks = new PeriodicRaftTasks(counters.failedTicks);
+    logDisk.addChecks(checks);
+    cluster.addChecks(checks);
     var unused =
         listenerThread.scheduleWithFixedDelay(
-            new PeriodicRaftTasks(counters.failedTicks)
-                    .add("check the disk's speed", slowDisk::logChange)
-                    .add("check the free disk space", diskSpaceMonitor)
-                    .add("check for this member's removal", removal::update)
-                    .add("hand over after this member's removal", this::transferLeadershipIfRemoved)
-                    .add("compare the cluster identities", identityMonitor)
-                ::run,
+            checks::run,
             CHECK_INTERVAL.toMillis(),
             CHECK_INTERVAL.toMillis(),
             TimeUnit.MILLISECONDS);
-    proposals.start();
+    proposals.pipeline.start();
     peers.start(tuning.probeInterval(), raftServer::takeOverLeadership);
-    changeClient.start();
+    cluster.changeClient.start();
     raftServer.start(tuning.startTimeout());
     // Respond to state requests during the recovery, or empty members would form a new cluster.
-    clusterBootstrap.start();
+    cluster.bootstrap.start();
     raftServer.recovery.awaitRecovery();
     if (config.pairing().isPresent()) {
       transport.enableJoinRequests(
-          new PairModeJoinHandler(config, membership, this::changeMembershipWithoutForce));
+          new PairModeJoinHandler(config, membership, cluster::changeMembershipWithoutForce));
     }
     new OwnAddressUpdater(config, this, transport, membership).start();
-  }
-
-  /**
-   * Sends a membership change to the leader. Fails if the local member is not part of the cluster.
-   */
-  CompletableFuture<Void> changeMembership(MemberListChange change, boolean force) {
-    String nonMemberReason = describeWhyNotInCluster();
-    return nonMemberReason == null
-        ? changeClient.requestChange(change, force)
-        : CompletableFuture.failedFuture(new LogUnavailableException(nonMemberReason));
-  }
-
-  CompletableFuture<Void> changeMembershipWithoutForce(MemberListChange change) {
-    return changeMembership(change, /* force= */ false);
   }
 
   /**
@@ -287,102 +202,9 @@ final class LocalRaftMember {
     return membership.memberList().contains(name);
   }
 
-  /**
-   * Returns why another member is unreachable, or null if no failure is known. See {@link
-   * ReplicatedLog#failure}.
-   */
-  @Nullable String connectionFailure(String member) {
-    String rejection = identityMonitor.rejection(member);
-    if (rejection != null) {
-      return rejection;
-    }
-    String failure = transport.reasonNotConnected(member);
-    RaftPeer peer = peers.peer(member);
-    LogConfig.MemberAddress address = membership.memberList().members().get(member);
-    if (peer == null || address == null || !peer.isOnlyOutboundTrafficBlocked()) {
-      return failure;
-    }
-    return (failure == null ? "the other member does not respond" : failure)
-        + "; connections from the other member to this host work, so check whether a firewall on"
-        + " either host blocks port "
-        + address.port()
-        + " in one direction";
-  }
-
-  /**
-   * Returns why the local member is not part of its cluster, or null if no reason is known. See
-   * {@link ReplicatedLog#outside}.
-   */
-  @Nullable String describeWhyNotInCluster() {
-    String self = config.member();
-    if (!membership.includesLocalMember()) {
-      return self
-          + " was removed from the cluster and no longer replicates; to add it again, "
-          + describeHowToAdd();
-    }
-    String refused = transport.membershipRejectionReason();
-    String rejectingPeer = removal.rejectingPeer();
-    if (refused == null && rejectingPeer != null) {
-      refused = rejectingPeer + " refused the last connection";
-    }
-    if (refused == null
-        && raftServer.clusterJoiner().awaitsTargetAfterRollback()
-        && raftServer.roleLeaderAndTerm().leader() == null) {
-      return self
-          + " was rolled back to an older copy of its data directory, so it does not vote until"
-          + " more members are reachable; start the other members; if they are lost for good, form"
-          + " a new cluster from a survivor's backup with "
-          + config
-              .audience()
-              .choose("`ssyncdctl snapshot restore --new-cluster`", "restoreFrom(...)");
-    }
-    if (refused == null || raftServer.roleLeaderAndTerm().leader() != null) {
-      return hasJoined()
-          ? identityMonitor.reasonClusterIsLost()
-          : clusterBootstrap.reasonNotJoined();
-    }
-    if (transport.isClusterDissolved()) {
-      return refused
-          + "; this member's former cluster "
-          + config.cluster()
-          + " no longer exists; to join the new cluster, stop this member, move "
-          + config.directory()
-          + " aside, and start it again";
-    }
-    return refused
-        + (hasJoined() && rejectingPeer == null
-            ? ". That member may have missed a membership change. If so, update "
-                + config.audience().choose("cluster.members", "members(...)")
-                + " there and restart it. Otherwise,"
-            : ";")
-        + " this host was removed or has not been added yet; to add it, "
-        + describeHowToAdd()
-        + (raftServer.clusterJoiner().hasJoined()
-            ? "; if the cluster was restored from a backup, first stop this member and move its"
-                + " data directory aside"
-            : "");
-  }
-
-  private String describeHowToAdd() {
-    String self = config.member();
-    LogConfig.MemberAddress at = config.self();
-    return config
-            .audience()
-            .choose(
-                "run `ssyncdctl member add "
-                    + self
-                    + " "
-                    + at.text()
-                    + (at.witness() ? " --witness`" : "`"),
-                "call node().addMember(\"%s\", new MemberAddress(\"%s\", %d))"
-                    .formatted(self, at.host(), at.port()))
-        + " on a current member";
-  }
-
   private void onRaftStateChanged(RaftRoleLeaderAndTerm raftState) {
     lastView = raftState;
-    proposals.onLeaderChanged();
-    leaderChangeLogger.logIfLeaderChanged(raftState);
+    proposals.pipeline.onLeaderChanged();
     listenerNotifier.onRaftStateChanged(raftState);
   }
 
@@ -403,15 +225,8 @@ final class LocalRaftMember {
         : lastContact.hadContactWithin(leader, window);
   }
 
-  private void transferLeadership() {
+  void transferLeadership() {
     new LeadershipTransfer(config, this).transferToBestSuccessor(TRANSFER_TIMEOUT);
-  }
-
-  /** A half-removed voter can win an election, but only another leader can complete its removal. */
-  private void transferLeadershipIfRemoved() {
-    if (!membership.includesLocalMember()) {
-      transferLeadership();
-    }
   }
 
   private void onHalt(String reason) {
@@ -422,19 +237,11 @@ final class LocalRaftMember {
     }
   }
 
-  private boolean isConfigurationCommitted() {
-    return raftServer.clusterJoiner().isConfigurationCommitted();
-  }
-
-  private boolean hasJoined() {
-    return raftServer.clusterJoiner().hasJoined();
-  }
-
   Map<String, Long> counters() {
     Map<String, Long> all = new LinkedHashMap<>();
     counters.snapshot().forEach((name, count) -> all.put("log_" + name, count));
     transport.counters().snapshot().forEach((name, count) -> all.put("net_" + name, count));
-    all.put("net_other_cluster", clusterBootstrap.guard.refusals());
+    all.put("net_other_cluster", cluster.bootstrap.guard.refusals());
     return all;
   }
 
@@ -444,10 +251,8 @@ final class LocalRaftMember {
 
   List<LogWarning> warnings() {
     List<LogWarning> all = new ArrayList<>(transport.tlsAndNetworkWarnings());
-    diskSpaceMonitor.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
-    slowDisk.current().ifPresent(all::add);
-    identityMonitor.warning(transport.retryingNonMembers()).ifPresent(all::add);
-    clusterBootstrap.ignoredBackupWarning().ifPresent(all::add);
+    logDisk.addWarnings(all);
+    cluster.addWarnings(all);
     List<String> blocked = peers.membersUnableToReachThisMember();
     if (!blocked.isEmpty()) {
       all.add(
@@ -491,10 +296,10 @@ final class LocalRaftMember {
   private void stopComponents(String reason, Runnable stopServer) {
     Throwable unused =
         new ShutdownSequence("the Raft log of " + config.member())
-            .runStep("the pending requests", () -> proposals.close(reason))
+            .runStep("the pending requests", () -> proposals.pipeline.close(reason))
             .runStep("the member probes", peers::stop)
-            .runStep("the membership change client", changeClient::stop)
-            .runStep("the join procedure", clusterBootstrap::stop)
+            .runStep("the membership change client", cluster.changeClient::stop)
+            .runStep("the join procedure", cluster.bootstrap::stop)
             .runStep("the Raft server", stopServer::run)
             .runStep("the network transport", () -> transport.stop(STOP_TIMEOUT))
             .runStep("the probe thread", probeThread::shutdownNow)
@@ -523,7 +328,7 @@ final class LocalRaftMember {
    */
   LogStatus status() {
     RaftRoleLeaderAndTerm view = raftServer.roleLeaderAndTerm();
-    long appliedIndex = raftServer.computeLastAppliedLogIndex(applied.get());
+    long appliedIndex = raftServer.computeLastAppliedLogIndex(proposals.applied.get());
     return new LogStatus(
         view.role(),
         view.leader(),
@@ -534,7 +339,7 @@ final class LocalRaftMember {
   }
 
   ReplicaState replicaState() {
-    if (removal.isRemoved()) {
+    if (cluster.isRemoved()) {
       return ReplicaState.REMOVED;
     }
     if (raftServer.recovery.isIncomplete()) {

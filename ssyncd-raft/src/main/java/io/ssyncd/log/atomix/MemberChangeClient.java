@@ -85,7 +85,7 @@ final class MemberChangeClient {
     if (pending.outcomeUnknown().get()
         && pending.change() instanceof MemberListChange.RemoveMember remove
         && remove.name().equals(config.member())
-        && member.describeWhyNotInCluster() != null) {
+        && member.cluster.describeWhyNotInCluster() != null) {
       // This member asked to be removed and got no response, but is no longer part of the cluster.
       // Report success: the leader disconnected this member before the response arrived.
       pending.done().complete(null);

@@ -120,7 +120,7 @@ final class OwnAddressUpdater {
         config.member(),
         committed.text(),
         moved.text());
-    return member.changeMembership(
+    return member.cluster.changeMembership(
         new MemberListChange.AddOrUpdateMember(config.member(), moved), /* force= */ true);
   }
 }

@@ -39,7 +39,7 @@
  * nearly caught up.
  *
  * <p>A member that was removed while it was down never applies its removal. It refuses local reads
- * once so many peers reject it that they cannot all be outdated; see {@code RemovalTracker}.
+ * once so many peers reject it that they cannot all be outdated; see {@code LocalMembership}.
  *
  * <h2>Timers</h2>
  *

@@ -3,21 +3,32 @@ package io.ssyncd.log.atomix.server;
 import io.ssyncd.log.LogListener;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
+import io.ssyncd.log.atomix.storage.LeaderChangeLogger;
 import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Delivers role and leader changes to the {@link LogListener}, in order and on a single thread. */
+/**
+ * Logs leader changes, and delivers role and leader changes to the {@link LogListener}, in order
+ * and on a single thread.
+ */
 public final class LogListenerNotifier {
   private static final Logger log = LoggerFactory.getLogger(LogListenerNotifier.class);
 
   private final LogListener listener;
   private final ExecutorService thread;
+  private final LeaderChangeLogger leaderChanges;
   private RaftRoleLeaderAndTerm lastNotified = RaftRoleLeaderAndTerm.NONE;
 
-  public LogListenerNotifier(LogListener listener, ExecutorService thread) {
+  /**
+   * @param inContact see {@link LeaderChangeLogger}
+   */
+  public LogListenerNotifier(
+      LogListener listener, ExecutorService thread, String self, Predicate<String> inContact) {
+    this.leaderChanges = new LeaderChangeLogger(self, inContact);
     this.listener = listener;
     this.thread = thread;
   }
@@ -27,6 +38,7 @@ public final class LogListenerNotifier {
    * from any thread.
    */
   public void onRaftStateChanged(RaftRoleLeaderAndTerm current) {
+    leaderChanges.logIfLeaderChanged(current);
     execute(() -> notifyListenerIfRoleOrLeaderChanged(current));
   }
 
