@@ -10,10 +10,8 @@ import io.ssyncd.daemon.control.status.StatusPageData;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
-import io.ssyncd.daemon.metrics.DiskFlushMetricsCollector;
-import io.ssyncd.daemon.metrics.HookMetricsCollector;
+import io.ssyncd.daemon.metrics.DaemonMetrics;
 import io.ssyncd.daemon.metrics.MetricsServer;
-import io.ssyncd.daemon.metrics.StandbySyncMetricsCollector;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.systemd.SystemdNotifier;
@@ -21,8 +19,11 @@ import io.ssyncd.daemon.systemd.SystemdStatusSupplier;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.atomix.AtomixLog;
+import io.ssyncd.log.atomix.AtomixTuning;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.source.settings.Reload;
@@ -139,7 +140,7 @@ final class DaemonRunner {
     try (configuration;
         HookRunner hooks = startHooks();
         OptionalServices optionalServices = new OptionalServices(settings, hooks);
-        SyncNode node = SyncNodeFactory.create(settings, optionalServices.clusterServices());
+        SyncNode node = createNode(settings, optionalServices.clusterServices());
         LegacyCompatibilityServices legacy = new LegacyCompatibilityServices(settings, node);
         ControlSockets control = openControlSockets(node, legacy, optionalServices, reload)) {
       node.onChange(hooks);
@@ -306,9 +307,9 @@ final class DaemonRunner {
       InetSocketAddress listen = settings.metrics().get();
       StatusPageData overview = new StatusPageData(node, optionalServices::summaries);
       List<MultiCollector> collectors = new ArrayList<>();
-      collectors.add(new HookMetricsCollector(hooks::runCountsByEventAndResult));
-      collectors.add(new StandbySyncMetricsCollector(node::followed));
-      collectors.add(new DiskFlushMetricsCollector(node::longestLogFlush));
+      collectors.add(() -> DaemonMetrics.ofHooks(hooks.runCountsByEventAndResult()));
+      collectors.add(() -> DaemonMetrics.ofStandbySync(node.followed()));
+      collectors.add(() -> DaemonMetrics.ofLogFlush(node.longestLogFlush()));
       collectors.add(legacy.createMetricsCollector());
       optionalServices
           .configuredOptionalServices()
@@ -345,5 +346,20 @@ final class DaemonRunner {
     // stop sending session events.
     requestStop();
     stopped.join();
+  }
+
+  /**
+   * Creates a member without starting it.
+   *
+   * @param services additional replicated services, such as file sets
+   */
+  private static SyncNode createNode(Settings settings, List<ClusterService> services) {
+    return new SyncNode(
+        settings.node(),
+        new AtomixLog(
+            settings.node().log(),
+            AtomixTuning.defaults().withMinFreeBytes(settings.minFreeBytes())),
+        settings.kinds(),
+        services);
   }
 }

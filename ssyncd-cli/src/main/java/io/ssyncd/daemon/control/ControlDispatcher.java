@@ -9,29 +9,19 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.control.api.UntrustedText;
-import io.ssyncd.daemon.control.cluster.DrainHandler;
-import io.ssyncd.daemon.control.cluster.DrillHandler;
-import io.ssyncd.daemon.control.cluster.MaintenanceHandler;
+import io.ssyncd.daemon.control.cluster.HandoverHandlers;
 import io.ssyncd.daemon.control.cluster.MembershipHandlers;
-import io.ssyncd.daemon.control.cluster.PingHandler;
-import io.ssyncd.daemon.control.cluster.QuitHandler;
-import io.ssyncd.daemon.control.cluster.SwitchCommandHandler;
 import io.ssyncd.daemon.control.cluster.WaitForLeaderHandler;
 import io.ssyncd.daemon.control.records.ClearHandler;
 import io.ssyncd.daemon.control.records.FindAndHistoryHandlers;
 import io.ssyncd.daemon.control.records.OverrideHandlers;
-import io.ssyncd.daemon.control.records.OverridesWaitHandler;
 import io.ssyncd.daemon.control.records.PairModeWriteHandler;
 import io.ssyncd.daemon.control.records.PurgeHandler;
 import io.ssyncd.daemon.control.records.RecordQueryHandlers;
 import io.ssyncd.daemon.control.records.ReplicationStartStopHandlers;
 import io.ssyncd.daemon.control.records.SnapshotHandlers;
-import io.ssyncd.daemon.control.records.WatchHandler;
 import io.ssyncd.daemon.control.records.WriteHandler;
-import io.ssyncd.daemon.control.status.DigestHandler;
-import io.ssyncd.daemon.control.status.RecordDiffHandler;
 import io.ssyncd.daemon.control.status.StatusHandlers;
-import io.ssyncd.daemon.control.status.TopHandler;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.UnknownFarmException;
@@ -47,8 +37,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Dispatches each control socket request to the handler of its command, and converts exceptions
- * into error messages and exit codes. To add a command, write a handler class and register the
- * handler in the constructor.
+ * into error messages and exit codes. To add a command, add a handler to one of the classes that
+ * the constructor registers.
  */
 public final class ControlDispatcher implements ControlRequestDispatcher {
   private static final Logger log = LoggerFactory.getLogger(ControlDispatcher.class);
@@ -82,20 +72,10 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(Map.of("clear", new ClearHandler(node)));
     register(Map.of("purge", new PurgeHandler(node)));
     register(new OverrideHandlers(node).handlersByName());
-    register(Map.of("overrides-wait", new OverridesWaitHandler(node)));
     register(Map.of("write", new WriteHandler(node)));
-    register(Map.of("watch", new WatchHandler(node)));
-    register(Map.of("digest", new DigestHandler(node)));
-    register(Map.of("diff", new RecordDiffHandler(node)));
     register(new SnapshotHandlers(node).handlersByName());
-    register(Map.of("switch", new SwitchCommandHandler(node, extraHandoverTime)));
+    register(new HandoverHandlers(node, extraHandoverTime, quit).handlersByName());
     register(new FindAndHistoryHandlers(node).handlersByCommand());
-    register(Map.of("top", new TopHandler(node)));
-    register(Map.of("drain", new DrainHandler(node, extraHandoverTime, quit)));
-    register(Map.of("drill", new DrillHandler(node, extraHandoverTime)));
-    register(Map.of("maintenance", new MaintenanceHandler(node, extraHandoverTime)));
-    register(Map.of("quit", new QuitHandler(extraHandoverTime, quit)));
-    register(Map.of("ping", new PingHandler()));
   }
 
   /**

@@ -59,8 +59,8 @@ public final class MetricsServer implements AutoCloseable {
     }
     PrometheusRegistry registry = new PrometheusRegistry();
     registry.register(new StatusMetricsCollector(status));
-    registry.register(new RaftEventMetricsCollector(counts));
-    registry.register(new RaftStorageMetricsCollector(files));
+    registry.register((MultiCollector) () -> DaemonMetrics.ofLogEvents(counts.get()));
+    registry.register((MultiCollector) () -> DaemonMetrics.ofLogStorage(files.get()));
     for (MultiCollector each : extraCollectors) {
       registry.register(each);
     }

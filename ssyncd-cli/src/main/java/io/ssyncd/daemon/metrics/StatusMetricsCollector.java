@@ -4,12 +4,22 @@ import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.ssyncd.daemon.metrics.MetricsBuilder.Point;
+import io.ssyncd.node.Figure;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.NodeStatus.FeedStatus;
+import io.ssyncd.node.NodeStatus.ProbeStatus;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Objects;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
@@ -20,6 +30,8 @@ import java.util.stream.Stream;
  * consistent.
  */
 final class StatusMetricsCollector implements MultiCollector {
+  private static final List<String> SINK_STATES =
+      List.of("IDLE", "WRITING", "VERIFIED", "PARTIAL", "FAILED");
   private final Supplier<NodeStatus> status;
 
   StatusMetricsCollector(Supplier<NodeStatus> status) {
@@ -106,12 +118,12 @@ final class StatusMetricsCollector implements MultiCollector {
             .map(e -> new Point(e.getValue(), e.getKey())));
     addVipMetrics(now.address(), all);
     addMemberMetrics(now, all);
-    ReadinessMetrics.addToScrape(now, all);
-    ProbeMetrics.addToScrape(now.probes(), all);
+    addReadinessMetrics(now, all);
+    addProbeMetrics(now.probes(), all);
     addIngestMetrics(now, all);
     addRecordsExcludedFromReplicationGauge(now, all);
-    RecordKindSpecificMetrics.addToScrape(now.feeds(), all);
-    RecordWriteMetrics.addToScrape(now, all);
+    addRecordKindSpecificMetrics(now.feeds(), all);
+    addRecordWriteMetrics(now, all);
     addQueueMetrics(now, all);
     return all.build();
   }
@@ -226,5 +238,213 @@ final class StatusMetricsCollector implements MultiCollector {
 
   private static double oneIfEqualElseZero(String value, String wanted) {
     return value.equals(wanted) ? 1 : 0;
+  }
+
+  /** Exports each member's readiness for a failover, as last reported to this member. */
+  private static void addReadinessMetrics(NodeStatus status, MetricsBuilder builder) {
+    List<Point> members = new ArrayList<>();
+    List<Point> subjects = new ArrayList<>();
+    List<Point> backlogs = new ArrayList<>();
+    List<Point> estimates = new ArrayList<>();
+    List<Point> served = new ArrayList<>();
+    List<Point> serving = new ArrayList<>();
+    List<Point> lags = new ArrayList<>();
+    for (NodeStatus.MemberStatus member : status.members()) {
+      NodeStatus.BalancerStatus balancer = member.balancer();
+      if (balancer != null) {
+        Labels labels = Labels.of("member", member.name());
+        serving.add(new Point(balancer.withdrawalReason() == null ? 1 : 0, labels));
+        lags.add(new Point(balancer.lagMs() / 1e3, labels));
+      }
+      if (!member.witness()) {
+        long ms = member.lastServed() == null ? 0 : member.lastServed().toEpochMilli();
+        served.add(new Point(ms / 1e3, Labels.of("member", member.name())));
+      }
+      MemberReadiness readiness = member.readiness();
+      boolean ready = readiness != null && readiness.worstProblemState() == Readiness.State.READY;
+      members.add(new Point(ready ? 1 : 0, Labels.of("member", member.name())));
+      if (readiness != null) {
+        readiness
+            .subjects()
+            .forEach(
+                (subject, subjectReadiness) -> {
+                  Labels labels = Labels.of("member", member.name(), "subject", subject);
+                  subjects.add(new Point(subjectReadiness.isProblem() ? 0 : 1, labels));
+                  backlogs.add(new Point(subjectReadiness.backlog(), labels));
+                  estimates.add(new Point(subjectReadiness.estimate().toMillis() / 1e3, labels));
+                });
+      }
+    }
+    builder.gauge(
+        "ssyncd_balancer_serving",
+        "1 if the active-active balancer should receive clients, and 0 if it is withdrawn.",
+        serving.stream());
+    builder.gauge(
+        "ssyncd_balancer_lag_seconds",
+        "Delay with which the active-active balancer's changes are committed, or with which it"
+            + " applies the others'.",
+        lags.stream());
+    builder.gauge(
+        "ssyncd_member_ready",
+        "1 if the member is reachable and ready for a failover.",
+        members.stream());
+    builder.gauge(
+        "ssyncd_member_last_served_timestamp_seconds",
+        "When the balancer last served clients successfully, in Unix time; 0 if there is no"
+            + " record.",
+        served.stream());
+    builder.gauge(
+        "ssyncd_subject_ready",
+        "1 if the member is ready to take over an item, such as a farm, file set or dataset. The"
+            + " label 'subject' names the item.",
+        subjects.stream());
+    builder.gauge(
+        "ssyncd_subject_backlog_records",
+        "Number of records that the member would have to write to the proxy or the kernel at a"
+            + " failover. A backlog that takes less than a second to write is reported as 0.",
+        backlogs.stream());
+    builder.gauge(
+        "ssyncd_subject_backlog_seconds",
+        "Estimated time that the member needs to write its backlog of records at a failover.",
+        estimates.stream());
+  }
+
+  /** Exports the state of each probe on each balancer, as last reported to this member. */
+  static void addProbeMetrics(List<ProbeStatus> probes, MetricsBuilder builder) {
+    List<Point> states = new ArrayList<>();
+    List<Point> expiries = new ArrayList<>();
+    for (ProbeStatus probe : probes) {
+      Labels labels = Labels.of("member", probe.member(), "probe", probe.probe());
+      for (ProbeStatus.State state : ProbeStatus.State.values()) {
+        states.add(
+            new Point(state == probe.state() ? 1 : 0, labels.add("state", state.jsonName())));
+      }
+      Instant expiry = probe.certificateExpiry();
+      if (expiry != null) {
+        expiries.add(new Point((double) expiry.getEpochSecond(), labels));
+      }
+    }
+    builder.gauge(
+        "ssyncd_probe_state",
+        "1 for the state of the probe on the balancer: passing, unchecked, failing or not-ready.",
+        states.stream());
+    builder.gauge(
+        "ssyncd_probe_certificate_expiry_timestamp_seconds",
+        "Unix time at which the certificate that an HTTPS probe received expires.",
+        expiries.stream());
+  }
+
+  /**
+   * Exports the metrics that apply to only one record kind. Each metric name gets the prefix {@code
+   * ssyncd_}.
+   *
+   * <p>The metrics are sorted by name.
+   */
+  static void addRecordKindSpecificMetrics(
+      List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
+    SortedMap<String, Figure> byName = new TreeMap<>();
+    farmAndTableStatuses.forEach(
+        feed -> feed.figures().forEach(each -> byName.put(each.name(), each)));
+    byName.values().forEach(metric -> addCounterOrGauge(metric, farmAndTableStatuses, builder));
+  }
+
+  private static void addCounterOrGauge(
+      Figure metric, List<NodeStatus.FeedStatus> farmAndTableStatuses, MetricsBuilder builder) {
+    String name = "ssyncd_" + metric.name();
+    Stream<Point> points =
+        farmAndTableStatuses.stream()
+            .flatMap(
+                feed ->
+                    feed.figures().stream()
+                        .filter(each -> each.name().equals(metric.name()))
+                        .map(each -> new Point(each.value(), feed.feed())));
+    if (metric.counter()) {
+      builder.counter(name, metric.help(), points);
+    } else {
+      builder.gauge(name, metric.help(), points);
+    }
+  }
+
+  /**
+   * Exports metrics on the writing of replicated records to the local Pound and kernel: the current
+   * state, and the outcome of the latest write.
+   */
+  private static void addRecordWriteMetrics(NodeStatus status, MetricsBuilder builder) {
+    builder.gauge(
+        "ssyncd_sink_state",
+        "Status of this member's writes of replicated records to the proxy or the kernel. The"
+            + " series for the current state is 1; the others are 0.",
+        status.feeds().stream()
+            .flatMap(
+                feed ->
+                    SINK_STATES.stream()
+                        .map(
+                            state ->
+                                new Point(
+                                    feed.sink().state().equals(state) ? 1 : 0,
+                                    MetricsBuilder.labelsOf(feed.feed()).add("state", state)))));
+    builder.gauge(
+        "ssyncd_sink_state_since_timestamp_seconds",
+        "Unix time at which ssyncd_sink_state last changed.",
+        status.feeds().stream()
+            .map(feed -> new Point(feed.sink().since().toEpochMilli() / 1e3, feed.feed())));
+    builder.gauge(
+        "ssyncd_sink_last_write_timestamp_seconds",
+        "Unix time of the last write to the proxy or the kernel.",
+        status.feeds().stream().flatMap(StatusMetricsCollector::lastWriteTimestampSeconds));
+    builder.gauge(
+        "ssyncd_sink_last_write_records",
+        "Records in the last write to the proxy or the kernel, by outcome and by farm, table or"
+            + " map.",
+        status.feeds().stream().flatMap(StatusMetricsCollector::recordCountsByWriteResult));
+    builder.gauge(
+        "ssyncd_sink_last_write_passed_over",
+        "Records that the last write to the proxy or the kernel skipped, by reason. Skipping"
+            + " expired records is harmless.",
+        status.feeds().stream().flatMap(StatusMetricsCollector::recordCountsBySkipReason));
+    builder.counter(
+        "ssyncd_sink_writes",
+        "Completed writes to the proxy or the kernel.",
+        status.feeds().stream().map(feed -> new Point(feed.sink().writes(), feed.feed())));
+    builder.counter(
+        "ssyncd_sink_write_failures",
+        "Failed writes to the proxy or the kernel.",
+        status.feeds().stream().map(feed -> new Point(feed.sink().failures(), feed.feed())));
+  }
+
+  private static Stream<Point> lastWriteTimestampSeconds(FeedStatus feed) {
+    return Stream.ofNullable(feed.sink().lastWrite())
+        .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
+  }
+
+  private static Stream<Point> recordCountsByWriteResult(FeedStatus feed) {
+    return feed.sink().lastReports().stream()
+        .flatMap(
+            report ->
+                Stream.of(
+                    new Point(report.applied(), farmOrTableLabels(report).add("result", "applied")),
+                    new Point(
+                        report.unchanged(), farmOrTableLabels(report).add("result", "unchanged")),
+                    new Point(report.removed(), farmOrTableLabels(report).add("result", "removed")),
+                    new Point(report.refused(), farmOrTableLabels(report).add("result", "refused")),
+                    new Point(
+                        report.mismatched(), farmOrTableLabels(report).add("result", "mismatched")),
+                    new Point(report.extra(), farmOrTableLabels(report).add("result", "extra"))));
+  }
+
+  private static Stream<Point> recordCountsBySkipReason(FeedStatus feed) {
+    return feed.sink().lastReports().stream()
+        .flatMap(
+            report ->
+                report.reasons().entrySet().stream()
+                    .map(
+                        reason ->
+                            new Point(
+                                reason.getValue(),
+                                farmOrTableLabels(report).add("reason", reason.getKey().word()))));
+  }
+
+  private static Labels farmOrTableLabels(ScopeReport report) {
+    return Labels.of("kind", report.scope().kind().word(), "scope", report.scope().name());
   }
 }

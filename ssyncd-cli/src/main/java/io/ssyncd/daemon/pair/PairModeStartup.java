@@ -4,6 +4,7 @@ import io.ssyncd.daemon.control.WaitingToJoinHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSocket;
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.node.Identity;
 import io.ssyncd.node.warning.ClusterWarning;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
@@ -12,8 +13,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.HexFormat;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
@@ -33,6 +37,7 @@ public final class PairModeStartup {
 
   private static final Duration POLL_INTERVAL = Duration.ofMillis(50);
   private static final Duration JOIN_RETRY_INTERVAL = Duration.ofMillis(500);
+  private static final int ID_BYTES = 6;
 
   private PairModeStartup() {}
 
@@ -53,7 +58,7 @@ public final class PairModeStartup {
     awaitPreviousDaemonExit(options);
     PairModeMemberConfig node = PairModeMemberConfig.of(options);
     if (node.master().isEmpty()) {
-      return Optional.of(PairModeMasterStartup.prepareNewCluster(node));
+      return Optional.of(prepareNewCluster(node));
     }
     PairModeBackupStartup start = new PairModeBackupStartup(node, node.master().get());
     Optional<Settings> known = start.loadSettingsIfAlreadyJoined();
@@ -125,5 +130,29 @@ public final class PairModeStartup {
     } catch (IOException e) {
       throw new PairModeStartupException(ExitCode.CONFIGURATION, String.valueOf(e.getMessage()), e);
     }
+  }
+
+  /**
+   * Implements {@code ssyncd -M}, which starts a new single-member cluster that a second host can
+   * join as a backup. If this host belonged to a cluster before, its data is kept. The new cluster
+   * gets a new random name, so that members of the previous cluster are rejected.
+   */
+  private static Settings prepareNewCluster(PairModeMemberConfig memberConfig)
+      throws PairModeStartupException {
+    String cluster = randomClusterName();
+    String name =
+        memberConfig.identity().map(Identity::member).orElseGet(LocalHostInfo::defaultMemberName);
+    Settings settings = memberConfig.settingsForNewCluster(cluster, name);
+    memberConfig
+        .savedOptions()
+        .withMembers(new TreeMap<>())
+        .write(memberConfig.options().dataDir());
+    return settings;
+  }
+
+  private static String randomClusterName() {
+    byte[] id = new byte[ID_BYTES];
+    new SecureRandom().nextBytes(id);
+    return "pair-" + HexFormat.of().formatHex(id);
   }
 }

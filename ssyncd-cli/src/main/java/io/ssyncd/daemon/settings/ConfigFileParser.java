@@ -3,15 +3,21 @@ package io.ssyncd.daemon.settings;
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigIncludeContext;
+import com.typesafe.config.ConfigIncluder;
+import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigSyntax;
 import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
 public final class ConfigFileParser {
@@ -38,7 +44,7 @@ public final class ConfigFileParser {
         throw new SettingsException(
             List.of(file + ": the file exceeds the limit of " + SettingsFile.MAX_BYTES + " bytes"));
       }
-      String text = ConfigTextDecoder.decodeIfUtf16OrCrDelimited(Files.readAllBytes(file));
+      String text = decodeIfUtf16OrCrDelimited(Files.readAllBytes(file));
       ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
       return text == null
           ? ConfigFactory.parseFile(
@@ -48,7 +54,7 @@ public final class ConfigFileParser {
               text,
               options
                   .setOriginDescription(file.toString())
-                  .setIncluder(new ConfigTextDecoder.RelativeIncludeResolver(file)));
+                  .setIncluder(new RelativeIncludeResolver(file)));
     } catch (NoSuchFileException e) {
       throw new SettingsException(
           List.of(
@@ -117,5 +123,50 @@ public final class ConfigFileParser {
             "expecting a close parentheses ')' here, not: end of file",
             "the file ends before a closing } or )")
         .replaceAll("java\\.[a-z.]+\\.\\w+Exception: ", "");
+  }
+
+  /**
+   * Decodes configuration files that Typesafe Config cannot read directly: UTF-16 files and files
+   * with CR line endings.
+   *
+   * <p>Returns the text with LF line endings if the file uses UTF-16 or CR line endings. Returns
+   * null for any other file.
+   */
+  private static @Nullable String decodeIfUtf16OrCrDelimited(byte[] file) {
+    Charset utf16 = detectUtf16(file);
+    String text = new String(file, utf16 == null ? StandardCharsets.UTF_8 : utf16);
+    boolean crLineEndings = text.indexOf('\n') < 0 && text.indexOf('\r') >= 0;
+    return utf16 == null && !crLineEndings ? null : text.replace("\r\n", "\n").replace('\r', '\n');
+  }
+
+  /**
+   * Detects UTF-16 from the byte-order mark, or else from a leading ASCII character. Returns null
+   * if the file is not UTF-16.
+   */
+  private static @Nullable Charset detectUtf16(byte[] file) {
+    if (file.length < 2) {
+      return null;
+    }
+    int first = (file[0] & 0xff) << 8 | file[1] & 0xff;
+    if (first == 0xfffe || first != 0 && (first & 0xff) == 0) {
+      return StandardCharsets.UTF_16LE;
+    }
+    return first == 0xfeff || first != 0 && first < 0x80 ? StandardCharsets.UTF_16BE : null;
+  }
+
+  /**
+   * Resolves includes relative to the configuration file. Typesafe Config cannot do so when it
+   * parses a decoded string.
+   */
+  private record RelativeIncludeResolver(Path file) implements ConfigIncluder {
+    @Override
+    public ConfigIncluder withFallback(ConfigIncluder fallback) {
+      return this;
+    }
+
+    @Override
+    public ConfigObject include(ConfigIncludeContext context, String what) {
+      return ConfigFactory.parseFileAnySyntax(file.resolveSibling(what).toFile()).root();
+    }
   }
 }

@@ -27,8 +27,7 @@ class MetricsServerTest {
 
   @Test
   void exportsRaftLogCounters() {
-    var counted =
-        new RaftEventMetricsCollector(() -> Map.of("net_tls_failures", 3L)).collect().get(0);
+    var counted = DaemonMetrics.ofLogEvents(Map.of("net_tls_failures", 3L)).get(0);
 
     assertThat(counted.getMetadata().getPrometheusName()).isEqualTo("ssyncd_log_events");
     assertThat(counted.getDataPoints())

@@ -16,7 +16,7 @@ class ProbeMetricsTest {
   @Test
   void exportsEachProbesStateAndTheExpiryOfItsCertificate() {
     MetricsBuilder builder = new MetricsBuilder();
-    ProbeMetrics.addToScrape(
+    StatusMetricsCollector.addProbeMetrics(
         List.of(
             new ProbeStatus("shop", "lb1", ProbeStatus.State.NOT_READY, "", null),
             new ProbeStatus(

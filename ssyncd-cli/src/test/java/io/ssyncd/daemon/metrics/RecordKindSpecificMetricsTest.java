@@ -22,7 +22,7 @@ class RecordKindSpecificMetricsTest {
   @Test
   void exportsGaugesAndCountersSuppliedByEachRecordKind() {
     MetricsBuilder metrics = new MetricsBuilder();
-    RecordKindSpecificMetrics.addToScrape(
+    StatusMetricsCollector.addRecordKindSpecificMetrics(
         List.of(
             feed(Feed.farm("f1")),
             feed(

@@ -81,7 +81,7 @@ final class ActiveActiveDrill {
     NodeStatus end = node.status();
     ObjectNode json =
         ResponseJson.write(
-            DrillHandler.toResponse(
+            HandoverHandlers.toDrillResponse(
                 end,
                 /* activeActive= */ true,
                 failure.isEmpty() ? "passed" : "failed",

@@ -1,6 +1,6 @@
 /**
  * Handles the control commands that change leadership, membership and maintenance mode, or stop the
- * daemon. Start with {@link SwitchCommandHandler}.
+ * daemon. Start with {@link HandoverHandlers}.
  */
 @NullMarked
 package io.ssyncd.daemon.control.cluster;

@@ -39,7 +39,8 @@ public final class RecordQueryHandlers {
   }
 
   public Map<String, ControlHandler> handlersByName() {
-    return Map.of("show", this::handleShowRecords, "count", this::handleCount);
+    return Map.of(
+        "show", this::handleShowRecords, "count", this::handleCount, "watch", this::handleWatch);
   }
 
   private void handleShowRecords(ObjectNode request, ControlResponse reply)
@@ -107,5 +108,26 @@ public final class RecordQueryHandlers {
               part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }
     return services;
+  }
+
+  /**
+   * Handles {@code watch} by running one {@link WatchCommandStream} per client until the client
+   * disconnects.
+   */
+  private void handleWatch(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, NotPermittedException {
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    WatchCommandStream watch =
+        new WatchCommandStream(
+            ChangeFilter.fromRequest(request, redactor),
+            redactor,
+            key -> node.known().other(key, node.table()) != null);
+    reply.allowEvictionAtConnectionLimit(watch::evictToMakeRoomForNewClient);
+    node.onApplied(watch);
+    try {
+      watch.sendChangesUntilDisconnected(reply, node.table().appliedIndex());
+    } finally {
+      node.noMore(watch);
+    }
   }
 }
