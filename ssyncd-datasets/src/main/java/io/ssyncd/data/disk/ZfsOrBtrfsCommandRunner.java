@@ -65,6 +65,12 @@ class ZfsOrBtrfsCommandRunner {
           "(subvolume delete|destroy|rollback) .*|(receive|recv)( -\\w+)* -\\w*[AF].*",
           Pattern.DOTALL);
 
+  /** A chunk of this size and its header fit in four TLS records, whereas 64 KiB need five. */
+  private static final int CHUNK_BYTES = 65_000;
+
+  /** A slow stream is written in partial chunks, so that the receiver does not time out. */
+  private static final long MAX_FILL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+
   final CommandOutputCache outputCache = new CommandOutputCache();
   private final List<String> command;
 
@@ -168,7 +174,7 @@ class ZfsOrBtrfsCommandRunner {
    * Runs a command and copies its standard output to a stream. Returns the number of bytes copied.
    */
   long copyOutputTo(List<String> arguments, OutputStream to) throws IOException {
-    return runAndParseOutput(arguments, from -> ChunkedCopy.copy(from, to));
+    return runAndParseOutput(arguments, from -> copyInChunks(from, to));
   }
 
   /**
@@ -299,5 +305,30 @@ class ZfsOrBtrfsCommandRunner {
           + " "
           + String.join(" ", arguments.subList(0, Math.min(6, arguments.size())));
     }
+  }
+
+  /**
+   * Copies a snapshot stream in large chunks. A pipe delivers many short reads, and each would
+   * otherwise cost a TLS record, a packet and a wake-up of the receiver.
+   *
+   * <p>Returns the number of bytes copied.
+   */
+  private static long copyInChunks(InputStream from, OutputStream to) throws IOException {
+    byte[] chunk = new byte[CHUNK_BYTES];
+    long total = 0;
+    int count = 0;
+    while (count >= 0) {
+      long began = System.nanoTime();
+      int filled = 0;
+      do {
+        count = from.read(chunk, filled, chunk.length - filled);
+        filled += Math.max(0, count);
+      } while (count >= 0 && filled < chunk.length && System.nanoTime() - began < MAX_FILL_NANOS);
+      if (filled > 0) {
+        to.write(chunk, 0, filled);
+        total += filled;
+      }
+    }
+    return total;
   }
 }

@@ -22,9 +22,8 @@
  *   <li>{@code FileSetWorker}: Runs the rollout steps in order.
  *   <li>{@code FileSetVersionInstaller}: Waits until this member has applied all committed entries,
  *       and checks that the version is still the one to install. Stages the new files, and retries
- *       a failed installation.
- *   <li>{@code FileSetVersionActivator}: Decides whether the files about to be replaced are local
- *       edits that must be preserved. Records which version it will install.
+ *       a failed installation. Decides whether the files about to be replaced are local edits that
+ *       must be preserved. Records which version it will install.
  *   <li>{@code JournaledVersionInstaller}: Writes a journal for crash recovery.
  *   <li>{@code FileSetDirectoryUpdater}: Merges the new files with local edits, and keeps copies of
  *       edited files that it replaces.

@@ -4,6 +4,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.sink.nft.NftBackendSets.Origin;
 import io.ssyncd.sink.nft.NftBackendSets.ValidBackends;
 import io.ssyncd.sink.readiness.IpForwardingSettings;
@@ -11,6 +12,7 @@ import io.ssyncd.source.nft.FieldType;
 import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftConfig;
+import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.nft.NftTableRuleSummary;
 import io.ssyncd.source.readiness.ReadinessPoller;
@@ -61,13 +63,25 @@ final class NftReadiness implements ReadinessPoller.Check {
 
   private static final Logger log = LoggerFactory.getLogger(NftReadiness.class);
 
+  /**
+   * How many replicated records are sampled to check that their key and value types match the
+   * nftables map. A sample is enough, because the records of a map normally have the same types.
+   */
+  private static final int TYPE_SAMPLE = 64;
+
+  /**
+   * The percentage by which the replicated records may exceed the map's size before the map counts
+   * as too small. A small excess is normal, because deletions from the leader's full map take a
+   * moment to replicate.
+   */
+  private static final int TOLERANCE_PERCENT = 1;
+
   private final NftConfig config;
   private final MapsOpener opener;
   private final NftDestinationMapResolver scopes;
   private final NftBackendSets backends;
   private final IpForwardingSettings forwarding;
   private final TableFiles recentTables;
-  private final NftMapCompatibilityCheck compatibilityCheck;
 
   private @Nullable NftMaps kernel;
   private boolean unreadable;
@@ -82,6 +96,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   private final SortedMap<String, MapShape> selected = new TreeMap<>();
   private final Map<String, Optional<NftTableRuleSummary>> rules = new HashMap<>();
   private final Map<MapShape, ValidBackends> backendsByMap = new HashMap<>();
+  private final Map<String, LastSuccessfulCheck> compatibleMaps = new HashMap<>();
 
   /**
    * @param recentTables this host's xt_recent tables, whose presence shows that a farm has not yet
@@ -98,7 +113,6 @@ final class NftReadiness implements ReadinessPoller.Check {
     this.backends = new NftBackendSets(config.backends());
     this.forwarding = forwarding;
     this.recentTables = recentTables;
-    this.compatibilityCheck = new NftMapCompatibilityCheck(scopes);
   }
 
   @Override
@@ -148,7 +162,7 @@ final class NftReadiness implements ReadinessPoller.Check {
                     .markedAsIntentional());
       }
     }
-    compatibilityCheck.retainCachedResultsFor(selected.keySet());
+    retainCachedResultsFor(selected.keySet());
     return result;
   }
 
@@ -183,9 +197,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       String emptySet = backends.backendSetNameForMap(map.name());
       result = result.worseOf(Readiness.notReady("the set of backends " + emptySet + " is empty"));
     }
-    return hasRecords
-        ? result.worseOf(compatibilityCheck.checkMapCanHoldReplicatedElements(map, table))
-        : result;
+    return hasRecords ? result.worseOf(checkMapCanHoldReplicatedElements(map, table)) : result;
   }
 
   private Set<String> selectedMapNamesExcept(MapShape map) {
@@ -377,5 +389,81 @@ final class NftReadiness implements ReadinessPoller.Check {
       kernel.close();
       kernel = null;
     }
+  }
+
+  /**
+   * The map declaration and the digest of its replicated records at the last successful check. The
+   * check is skipped while both stay the same.
+   */
+  private record LastSuccessfulCheck(MapShape map, String digest) {}
+
+  /** Checks that a map's type and size fit the replicated records. */
+  private Readiness checkMapCanHoldReplicatedElements(MapShape map, TableView table) {
+    Scope scope = new Scope(Kind.NFT, map.name());
+    if (scopes.findXtRecentConverterForMap(map.name()).isPresent()
+        && !XtRecentToNftConverter.isAddressToMarkMap(map)) {
+      return Readiness.notReady(
+          "nft.from-recent needs a map from addresses to marks, but "
+              + map.name()
+              + " has another type");
+    }
+    LastSuccessfulCheck inputs = new LastSuccessfulCheck(map, table.digest(scope));
+    if (inputs.equals(compatibleMaps.get(map.name()))) {
+      return Readiness.READY;
+    }
+    List<SessionRecord> records = table.records(scope);
+    Readiness result =
+        checkElementTypesMatchMap(map, records).worseOf(checkMapIsLargeEnough(map, records));
+    if (!result.isProblem()) {
+      compatibleMaps.put(map.name(), inputs);
+    }
+    return result;
+  }
+
+  private void retainCachedResultsFor(Set<String> maps) {
+    compatibleMaps.keySet().retainAll(maps);
+  }
+
+  private static Readiness checkElementTypesMatchMap(MapShape map, List<SessionRecord> records) {
+    long nowMs = System.currentTimeMillis();
+    return records.stream()
+        .limit(TYPE_SAMPLE)
+        .flatMap(record -> NftEntry.of(record).stream())
+        .filter(entry -> entry.endMs() > nowMs)
+        .filter(entry -> !entry.keyType().equals(map.key()) || !entry.dataType().equals(map.data()))
+        .findFirst()
+        .map(
+            entry ->
+                Readiness.notReady(
+                    "the map %s has the type %s, but its replicated elements have the type %s"
+                        .formatted(
+                            map.name(),
+                            NftElementFormatter.formatType(map.key(), map.data()),
+                            NftElementFormatter.formatType(entry.keyType(), entry.dataType()))))
+        .orElse(Readiness.READY);
+  }
+
+  /**
+   * Checks that the unexpired replicated records fit into this host's map. The records come from
+   * the leader's map, so an excess means that the leader's map is larger.
+   */
+  private static Readiness checkMapIsLargeEnough(MapShape map, List<SessionRecord> records) {
+    long limit = map.size() * (100L + TOLERANCE_PERCENT) / 100;
+    if (map.size() == 0 || records.size() <= limit) {
+      return Readiness.READY;
+    }
+    long nowMs = System.currentTimeMillis();
+    long live =
+        records.stream()
+            .map(NftEntry::of)
+            .flatMap(Optional::stream)
+            .filter(entry -> entry.endMs() > nowMs)
+            .limit(limit + 1)
+            .count();
+    return live <= limit
+        ? Readiness.READY
+        : Readiness.notReady(
+            "the map %s has the size %d, which is too small for its replicated elements"
+                .formatted(map.name(), map.size()));
   }
 }

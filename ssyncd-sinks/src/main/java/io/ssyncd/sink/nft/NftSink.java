@@ -7,6 +7,7 @@ import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.warning.ClientDataRedactor;
+import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -35,6 +36,7 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiPredicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,12 +46,18 @@ import org.slf4j.LoggerFactory;
  */
 public final class NftSink implements SessionSink {
   private static final Logger log = LoggerFactory.getLogger(NftSink.class);
+  private static final String MISSING = KernelWarning.NFT_MAP_MISSING.code();
+  private static final String DIFFERS = KernelWarning.NFT_TYPE_DIFFERS.code();
+  private static final String FULL = KernelWarning.NFT_MAP_FULL.code();
+  private static final String UNAVAILABLE = KernelWarning.NFT_UNAVAILABLE.code();
+
+  /** A map counts as nearly full at this percentage of its size. */
+  private static final int NEARLY_FULL_PERCENT = 90;
 
   private final SharedNftConnection maps;
   private final NftDestinationMapResolver scopes;
   private final NftBackendSets backends;
   private final BiPredicate<MapShape, Bytes> seenByPoller;
-  private final NftWarningRechecker warningChecker;
   private final RecreatedNftMapDetector written;
   private final ProvisionalNftElements provisional;
 
@@ -62,6 +70,8 @@ public final class NftSink implements SessionSink {
 
   /** The backends that each map had when its last write began, by map name. */
   private final Map<String, ValidBackends> backendsAtLastWrite = new ConcurrentHashMap<>();
+
+  private volatile @Nullable TableView lastWrittenState;
 
   /**
    * @param seenByPoller tests whether this host is scanning the given map for changes to replicate,
@@ -78,7 +88,6 @@ public final class NftSink implements SessionSink {
     this.scopes = new NftDestinationMapResolver(config);
     this.backends = new NftBackendSets(config.backends());
     this.seenByPoller = seenByPoller;
-    this.warningChecker = new NftWarningRechecker(maps, scopes);
     this.written = written;
   }
 
@@ -89,21 +98,16 @@ public final class NftSink implements SessionSink {
 
   @Override
   public List<Warning> warnings() {
-    return warnings.all(warningChecker::isWarningResolved);
+    return warnings.all(this::isWarningResolved);
   }
 
   /** Checks for maps that have replicated elements but do not exist on this host. */
   void checkForMissingMaps(TableView replicatedState) {
-    missingMapsWarning = warningChecker.warningForMissingMaps(replicatedState, missingMapsWarning);
+    missingMapsWarning = warningForMissingMaps(replicatedState, missingMapsWarning);
   }
 
   Optional<Warning> missingMapsWarning() {
     return missingMapsWarning;
-  }
-
-  @Override
-  public boolean isOver(ScopeReport report) {
-    return warningChecker.areReportedProblemsResolved(report);
   }
 
   @Override
@@ -136,7 +140,7 @@ public final class NftSink implements SessionSink {
     if (mapOrder.scopes().isEmpty() && !order.scopes().isEmpty()) {
       return List.of();
     }
-    warningChecker.setReplicatedState(order.table());
+    lastWrittenState = order.table();
     warnings.begin();
     ScopeFailures failures = new ScopeFailures("map", "written");
     List<ScopeReport> reports;
@@ -144,7 +148,7 @@ public final class NftSink implements SessionSink {
       reports = maps.runWithConnectionLocked(in -> write(mapOrder, in, failures));
     } catch (IOException e) {
       warnings.warn(
-          NftWarningRechecker.UNAVAILABLE,
+          UNAVAILABLE,
           "",
           "Cannot access nftables, so no elements can be written: " + e.getMessage());
       throw e;
@@ -271,10 +275,7 @@ public final class NftSink implements SessionSink {
       String why =
           "the map " + mapName + " cannot hold replicated elements: " + map.objection().get();
       if (count > 0) {
-        warnings.warn(
-            NftWarningRechecker.DIFFERS,
-            mapName,
-            count + " elements are not written, because " + why + ".");
+        warnings.warn(DIFFERS, mapName, count + " elements are not written, because " + why + ".");
       }
       return Optional.of(tally.refused(Reason.TYPE_DIFFERS, count, why).report())
           .filter(report -> count > 0);
@@ -363,7 +364,7 @@ public final class NftSink implements SessionSink {
     if (differ > 0) {
       String example = report.examples().stream().findFirst().orElse("");
       warnings.warn(
-          NftWarningRechecker.DIFFERS,
+          DIFFERS,
           map.name(),
           differ
               + " elements do not fit the type of the nftables map "
@@ -371,9 +372,9 @@ public final class NftSink implements SessionSink {
               + " and are not written. Example: "
               + ClientDataRedactor.markAsPrivateText(example));
     }
-    if (NftWarningRechecker.isNearlyFull(map, elementCount)) {
+    if (isNearlyFull(map, elementCount)) {
       warnings.warn(
-          NftWarningRechecker.FULL,
+          FULL,
           map.name(),
           "The nftables map "
               + map.name()
@@ -397,10 +398,7 @@ public final class NftSink implements SessionSink {
         scopes.isMapSelectedInConfig(name)
             ? "the nftables map " + name + " does not exist"
             : "nft.maps does not include the map " + name;
-    warnings.warn(
-        NftWarningRechecker.MISSING,
-        name,
-        count + " elements are not written, because " + why + ".");
+    warnings.warn(MISSING, name, count + " elements are not written, because " + why + ".");
     return new ScopeReport.Tally(new Scope(Kind.NFT, name))
         .refused(Reason.TABLE_MISSING, count, why)
         .note(why)
@@ -479,5 +477,75 @@ public final class NftSink implements SessionSink {
     } catch (FencedException e) {
       throw new IllegalStateException("an operation that cannot be cancelled was cancelled", e);
     }
+  }
+
+  private static boolean isNearlyFull(MapShape map, long elements) {
+    return map.size() > 0 && elements * 100 >= (long) map.size() * NEARLY_FULL_PERCENT;
+  }
+
+  /**
+   * Checks whether the cause of a warning from an earlier write to an nftables map still exists.
+   * The warning cannot simply stay until the next write, because a follower may not write for
+   * months. An operator may have fixed the cause long before, by clearing the map or loading rules.
+   */
+  private boolean isWarningResolved(String code, String map) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null) {
+      return false;
+    }
+    if (code.equals(UNAVAILABLE)) {
+      return maps.tryQuery(in -> Optional.of(in.all()), Optional.empty()).isPresent();
+    }
+    int count = scopes.countRecords(map, replicatedState);
+    return count == 0
+        || code.equals(MISSING) && findMap(map).isPresent()
+        || code.equals(FULL) && findMap(map).filter(now -> !isNearlyFull(now, count)).isPresent();
+  }
+
+  @Override
+  public boolean isOver(ScopeReport report) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null || report.complete()) {
+      return replicatedState != null;
+    }
+    String map = report.scope().name();
+    long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
+    return scopes.countRecords(map, replicatedState) == 0
+        || report.mismatched() == 0 && report.refused() == missing && findMap(map).isPresent();
+  }
+
+  /**
+   * Returns a warning if maps with replicated elements do not exist on this host, so that operators
+   * learn of it before a failover.
+   *
+   * @param previousWarning the previous result, which is returned if the maps cannot be queried
+   *     right now
+   */
+  private Optional<Warning> warningForMissingMaps(
+      TableView replicatedState, Optional<Warning> previousWarning) {
+    return maps.tryQuery(in -> warningForMissingMaps(in, replicatedState), previousWarning);
+  }
+
+  private Optional<Warning> warningForMissingMaps(NftMaps kernelMaps, TableView replicatedState)
+      throws IOException {
+    List<String> missing = new ArrayList<>();
+    for (String map : scopes.mapsWithRecords(replicatedState)) {
+      if (kernelMaps.find(map).isEmpty()) {
+        missing.add(map);
+      }
+    }
+    return missing.isEmpty()
+        ? Optional.empty()
+        : Optional.of(
+            new Warning(
+                MISSING,
+                "This host lacks these nftables maps: "
+                    + String.join(", ", missing)
+                    + ". If this host takes over, the clients recorded in those maps lose their"
+                    + " backend assignment. Load the farm's nftables rules."));
+  }
+
+  private Optional<MapShape> findMap(String map) {
+    return maps.tryQuery(in -> in.find(map), Optional.empty());
   }
 }

@@ -2,11 +2,13 @@ package io.ssyncd.sink.recent;
 
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.warning.KernelWarning;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -29,6 +31,7 @@ import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Writes missing and outdated entries into this host's xt_recent tables, oldest first, and verifies
@@ -51,13 +54,13 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   private final KernelTables tables;
   private final XtRecentCommandFormatDetector formatDetector;
   private final ScopeWarnings warnings = new ScopeWarnings(Kind.RECENT);
-  private final RecentTableWarningRechecker warningChecker;
   private final RecentRowExpiryScheduler removals;
   private final EmptiedRecentTableDetector emptied;
 
   private final RecentTableEraser eraser;
   private final Runnable onClear;
   private final ProvisionalRecentRows provisional;
+  private volatile @Nullable TableView lastWrittenState;
 
   /** Creates a sink that writes to the given tables. */
   public RecentSink(KernelTables tables) {
@@ -72,7 +75,6 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     this.onClear = onClear;
     this.tables = tables;
     this.formatDetector = new XtRecentCommandFormatDetector(tables);
-    this.warningChecker = new RecentTableWarningRechecker(tables);
     this.removals = new RecentRowExpiryScheduler(tables);
     this.emptied = new EmptiedRecentTableDetector(tables);
     this.eraser = new RecentTableEraser(tables);
@@ -85,17 +87,12 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public List<Warning> warnings() {
-    List<Warning> all = new ArrayList<>(warnings.all(warningChecker::isWarningResolved));
+    List<Warning> all = new ArrayList<>(warnings.all(this::isWarningResolved));
     Warning late = removals.removalFailureWarning();
     if (late != null) {
       all.add(late);
     }
     return List.copyOf(all);
-  }
-
-  @Override
-  public boolean isOver(ScopeReport report) {
-    return warningChecker.areReportedProblemsResolved(report);
   }
 
   @Override
@@ -114,7 +111,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   public List<ScopeReport> write(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     warnings.begin();
-    warningChecker.setReplicatedState(order.table());
+    lastWrittenState = order.table();
     removals.startIfConfigured(order.table());
     try {
       return writeTables(order);
@@ -216,7 +213,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
     try {
       return new TreeSet<>(tables.names());
     } catch (NoSuchFileException e) {
-      if (!warningChecker.isWarningResolved(KernelWarning.XT_RECENT_MISSING.code(), "")) {
+      if (!isWarningResolved(KernelWarning.XT_RECENT_MISSING.code(), "")) {
         String why =
             "The xt_recent module is not loaded, so no entries can be written: "
                 + e.getFile()
@@ -264,5 +261,80 @@ public final class RecentSink implements SessionSink, AutoCloseable {
           .forEach(scope -> names.add(scope.name()));
     }
     return names;
+  }
+
+  /**
+   * Checks whether the cause of a warning from an earlier write to an xt_recent table still exists.
+   * The warning cannot simply stay until the next write, because a follower may not write for
+   * months. An operator may have fixed the cause long before, by clearing the table or loading
+   * rules.
+   */
+  private boolean isWarningResolved(String code, String table) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null) {
+      return false;
+    }
+    if (!(WarningCatalogue.find(code).orElseThrow() instanceof KernelWarning warning)) {
+      return replicatedState.count(Kind.RECENT) == 0;
+    }
+    return switch (warning) {
+      case TABLE_MISSING ->
+          countEntries(replicatedState, table) == 0
+              || tableExists(table)
+              || tables.isElsewhere(table);
+      case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
+      case XT_RECENT_MISSING -> isXtRecentUnneeded(replicatedState) || canListXtRecentTables();
+      default -> replicatedState.count(Kind.RECENT) == 0;
+    };
+  }
+
+  @Override
+  public boolean isOver(ScopeReport report) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null || report.complete()) {
+      return replicatedState != null;
+    }
+    String table = report.scope().name();
+    if (countEntries(replicatedState, table) == 0) {
+      return true;
+    }
+    long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
+    long full = report.reasons().getOrDefault(Reason.TABLE_FULL, 0L);
+    return report.mismatched() == 0
+        && report.refused() == missing + full
+        && (missing == 0 || tableExists(table) || tables.isElsewhere(table))
+        && (full == 0 || countEntries(replicatedState, table) <= tables.module().room());
+  }
+
+  /**
+   * Returns whether this host needs no xt_recent table, because it stores all replicated entries
+   * elsewhere, such as in nftables maps.
+   */
+  private boolean isXtRecentUnneeded(TableView replicatedState) {
+    return replicatedState.counts().keySet().stream()
+        .filter(scope -> scope.kind() == Kind.RECENT)
+        .allMatch(scope -> tables.isElsewhere(scope.name()));
+  }
+
+  private static int countEntries(TableView replicatedState, String table) {
+    return replicatedState.counts().getOrDefault(Scope.table(table), 0);
+  }
+
+  private boolean tableExists(String table) {
+    try {
+      return tables.names().contains(table);
+    } catch (IOException e) {
+      // Treat the xt_recent table as missing if the directory of tables cannot be listed.
+      return false;
+    }
+  }
+
+  private boolean canListXtRecentTables() {
+    try {
+      tables.names();
+      return true;
+    } catch (IOException e) {
+      return false;
+    }
   }
 }

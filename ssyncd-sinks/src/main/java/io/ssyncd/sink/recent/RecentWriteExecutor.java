@@ -25,6 +25,7 @@ import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -48,11 +49,11 @@ final class RecentWriteExecutor {
   private final RecentRowExpiryScheduler removals;
   private final ScopeWarnings warnings;
   private final NewestEntryByClient farmClients;
-  private final UnreplicatedFarmClients localClients;
   private final EmptiedRecentTableDetector emptied;
 
   private final XtRecentModule module;
   private final ProvisionalRecentRows provisional;
+  private final Map<String, Map<Bytes, Long>> unreplicatedClientsByFarm = new HashMap<>();
   private boolean foundRowOnWrongBackend;
 
   /**
@@ -74,7 +75,6 @@ final class RecentWriteExecutor {
     this.removals = removals;
     this.warnings = warnings;
     this.farmClients = NewestEntryByClient.of(order.table());
-    this.localClients = new UnreplicatedFarmClients(tables, order.table(), provisional);
     this.emptied = emptied;
 
     this.module = tables.module();
@@ -192,7 +192,7 @@ final class RecentWriteExecutor {
     addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.entriesToWrite().size());
-      RecentTableDryRunReporter.reportPlannedActions(plan, context.moment(), tally);
+      reportPlannedActions(plan, context.moment(), tally);
     } else {
       new RecentTableWriter(tables, table, plan, context, removals)
           .writeAndVerifyPlannedEntries(order.fence(), tally);
@@ -261,8 +261,7 @@ final class RecentWriteExecutor {
                         entry, rows.get(RecentAddress.of(entry.key().address())), moment))) {
       return entry -> false;
     }
-    Map<Bytes, Long> seenMs =
-        localClients.lastSeenMsByAddress(entries.get(0).key().table(), moment);
+    Map<Bytes, Long> seenMs = findUnreplicatedClients(entries.get(0).key().table(), moment);
     return entry -> seenMs.getOrDefault(entry.key().address(), Long.MIN_VALUE) > entry.lastSeenMs();
   }
 
@@ -360,5 +359,109 @@ final class RecentWriteExecutor {
       }
     }
     return entries;
+  }
+
+  /**
+   * Finds clients that changed their backend on this host while the change could not be replicated.
+   * Restoring their old entry would send them back.
+   *
+   * <p>Returns when each such client of the table's farm was last seen. Reads each farm only once.
+   */
+  private Map<Bytes, Long> findUnreplicatedClients(String table, JiffiesMoment moment)
+      throws IOException {
+    Optional<String> farm = NewestEntryByClient.tableNameWithoutFirewallMark(table);
+    if (farm.isEmpty()) {
+      return Map.of();
+    }
+    Map<Bytes, Long> clients = unreplicatedClientsByFarm.get(farm.get());
+    if (clients == null) {
+      clients = new HashMap<>();
+      for (String name : tables.names()) {
+        if (NewestEntryByClient.tableNameWithoutFirewallMark(name).equals(farm)) {
+          collectUnreplicatedClients(name, moment, clients);
+        }
+      }
+      unreplicatedClientsByFarm.put(farm.get(), clients);
+    }
+    return clients;
+  }
+
+  private void collectUnreplicatedClients(
+      String table, JiffiesMoment moment, Map<Bytes, Long> clients) throws IOException {
+    Predicate<RecentRow> onWrongBackend =
+        provisional.rowsOnWrongBackend(table, moment, order.table());
+    for (RecentRow row : readIfPresent(table)) {
+      RecentKey key = new RecentKey(table, row.address().toBytes());
+      long seenMs = moment.toWallMs(row.lastSeen()) - moment.tickMs() - 1;
+      SessionRecord replicated = order.table().get(key);
+      Staleness.Use use = tables.table(table).lastUse(row, moment);
+      if (row.ttl() != 0
+          && !use.equals(Staleness.Use.RESTORED)
+          && (replicated == null || seenMs > replicated.usedMs())
+          && !Staleness.of(order.table(), key, use).wasDeletedSinceUse()
+          && !onWrongBackend.test(row)) {
+        clients.merge(key.address(), seenMs, Math::max);
+      }
+    }
+  }
+
+  private Collection<RecentRow> readIfPresent(String table) throws IOException {
+    try {
+      return tables.read(table).values();
+    } catch (NoSuchFileException e) {
+      // A backend was just removed, so its table holds no client.
+      return List.of();
+    }
+  }
+
+  /**
+   * Fills the report of a dry run with examples of what a real write to an xt_recent table would
+   * do.
+   *
+   * <p>Reports the rows that the plan would write, remove and keep.
+   *
+   * @param clockReference converts jiffies to wall-clock time; null if the jiffies counter is
+   *     unreadable
+   */
+  private static void reportPlannedActions(
+      RecentWritePlan plan, @Nullable JiffiesMoment clockReference, ScopeReport.Tally tally) {
+    for (RecentEntryToWrite planned : plan.entriesToWrite()) {
+      tally.planned(
+          "write",
+          () -> planned.address() + ": " + describeWhyEntryNeedsWrite(planned, clockReference));
+    }
+    plan.obsoleteRowsToRemove()
+        .forEach(
+            address ->
+                tally.planned(
+                    "remove",
+                    () ->
+                        address
+                            + ": ssyncd wrote this entry earlier, but it has since expired, been"
+                            + " deleted, or moved to another backend"));
+    plan.rowsToEvict()
+        .forEach(
+            address ->
+                tally.planned(
+                    "remove",
+                    () -> address + ": the table is full, and newer entries need the space"));
+    plan.localOnlyRowsToKeep()
+        .forEach(
+            address ->
+                tally.planned(
+                    "leave", () -> address + ": the entry is not in the replicated state"));
+  }
+
+  private static String describeWhyEntryNeedsWrite(
+      RecentEntryToWrite planned, @Nullable JiffiesMoment clockReference) {
+    RecentRow row = planned.existingRow();
+    if (row == null) {
+      return "the entry is missing from the kernel table";
+    }
+    return clockReference == null
+        ? "the kernel's entry is older"
+        : "the kernel's entry is older by "
+            + (planned.entry().lastSeenMs() - clockReference.toWallMs(row.lastSeen()))
+            + " ms";
   }
 }

@@ -1,9 +1,14 @@
 package io.ssyncd.source.nft;
 
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.ProcessorTime;
 import io.ssyncd.source.polled.Reporter;
@@ -11,7 +16,9 @@ import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.polled.WriteBack;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
@@ -40,6 +47,12 @@ final class NftPoller implements Runnable {
 
   private static final Logger log = LoggerFactory.getLogger(NftPoller.class);
 
+  /** How long a record is kept after its expiry, to allow for clock differences between members. */
+  static final long EXPIRY_GRACE_MS = 10_000;
+
+  /** Paces by CPU time. A sweep is expensive only if it finds many expired records. */
+  private static final Pacer SWEEP_PACER = new Pacer(200, Duration.ofSeconds(10));
+
   private final NftConfig config;
   private final MapsOpener opener;
   private final SourceHealth health;
@@ -47,7 +60,6 @@ final class NftPoller implements Runnable {
   private final HostClock clock;
   private final Reporter reporter;
   private final NftMapRegistry registry;
-  private final NftExpirySweep expirySweep;
   private final NftNewClientDetector newClients;
   private final PollSchedule schedule;
   private final Semaphore wake = new Semaphore(0);
@@ -59,6 +71,8 @@ final class NftPoller implements Runnable {
   private volatile boolean resyncWanted;
   private volatile boolean scanRequested;
   private volatile boolean stopped;
+  private boolean hasSwept;
+  private long sweepDueAt;
 
   NftPoller(
       NftConfig config,
@@ -76,7 +90,6 @@ final class NftPoller implements Runnable {
     this.clock = clock;
     this.reporter = new Reporter(intake, health);
     this.registry = new NftMapRegistry(config, wasRecreated, health, reporter, clock);
-    this.expirySweep = new NftExpirySweep(registry, reporter, clock);
     this.newClients =
         new NftNewClientDetector(registry, opener, clock, this::requestScan, newFlows);
     this.schedule = new PollSchedule(config.interval(), MAX_CPU_SHARE);
@@ -227,7 +240,7 @@ final class NftPoller implements Runnable {
     }
     pace = schedule.pace();
     if (!reporter.isStandby()) {
-      expirySweep.sweepIfDue(System.nanoTime());
+      sweepIfDue(System.nanoTime());
     }
     reporter.confirm();
     writeBackWanted |= registry.wasAnyMapRecreatedSinceLastCall();
@@ -334,5 +347,70 @@ final class NftPoller implements Runnable {
     if (now != null) {
       now.close();
     }
+  }
+
+  /**
+   * Deletes expired nftables records from the replicated state if the local kernel has no element
+   * for them.
+   *
+   * <p>A normal map scan deletes a record only after it has seen the element in the kernel. It
+   * misses a record that expired while no member was scanning, or before ssyncd could write it to
+   * the kernel.
+   */
+  private void sweepIfDue(long now) {
+    if (hasSwept && now - sweepDueAt < 0) {
+      return;
+    }
+    hasSwept = true;
+    long begin = ProcessorTime.nanos();
+    long nowMs = clock.millis() + clock.behindMillis();
+    for (Scope scope : reporter.table().counts().keySet()) {
+      if (scope.kind() == Kind.NFT) {
+        deleteExpiredRecordsOfMap(scope, nowMs);
+      }
+    }
+    sweepDueAt = now + SWEEP_PACER.pauseNanos(ProcessorTime.nanos() - begin);
+  }
+
+  private void deleteExpiredRecordsOfMap(Scope scope, long nowMs) {
+    NftMapTracker map = registry.get(scope.name());
+    if (map != null && !map.hasCompletedScan()) {
+      // Keep this map's expired records until its first scan is complete. Only a scan shows whether
+      // packets have refreshed their elements in the kernel.
+      return;
+    }
+    reporter
+        .table()
+        .visitExpiryCandidates(
+            scope,
+            nowMs - EXPIRY_GRACE_MS,
+            template -> NftEntry.of(template).map(NftEntry::lifeMs).orElse(Long.MAX_VALUE),
+            record -> {
+              if (reporter.isDropped() || reporter.isSilent()) {
+                return false;
+              }
+              if (isExpired(record, nowMs) && record.key() instanceof OpaqueKey key) {
+                if (map == null) {
+                  boolean unused = reporter.delete(key);
+                } else {
+                  map.deleteRecordIfMissingLocally(key);
+                }
+              }
+              return true;
+            });
+  }
+
+  /**
+   * Returns whether a record has expired. Returns false shortly after a forward clock step, which
+   * can make an active client's record look expired.
+   */
+  private boolean isExpired(SessionRecord record, long nowMs) {
+    if (record.usedMs() + EXPIRY_GRACE_MS >= nowMs) {
+      return false;
+    }
+    Optional<NftEntry> entry = NftEntry.of(record);
+    return entry.isPresent()
+        && entry.get().endMs() + EXPIRY_GRACE_MS < nowMs
+        && !clock.wasSetForwardWithin(entry.get().lifeMs() + EXPIRY_GRACE_MS);
   }
 }

@@ -15,12 +15,17 @@ import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.polled.StandbyIntakeAdapter;
 import io.ssyncd.source.polled.WriteBack;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Polls this host's nftables maps and reports their changes, because the kernel sends no events
@@ -49,17 +54,27 @@ public final class NftSource implements SessionSource {
    */
   private static final Duration SLOW_SCAN_INTERVAL = Duration.ofMinutes(5);
 
+  private static final long AVAILABILITY_CACHE_NANOS = TimeUnit.SECONDS.toNanos(30);
+  private static final Logger log = LoggerFactory.getLogger(NftSource.class);
+
   private final NftConfig config;
   private final MapsOpener opener;
   private final HostClock clock;
-  private final NftAvailabilityProbe availability;
   private final SourceHealth health = new SourceHealth(SLOW_SCAN_INTERVAL);
   private final Predicate<MapShape> wasRecreated;
   private final WriteBack writeBack = new WriteBack();
   private final AtomicLong newFlows = new AtomicLong();
   private final NftClientActivityFilter standbyElements;
+  private final AtomicBoolean probing = new AtomicBoolean();
   private volatile @Nullable NftPoller poller;
   private volatile boolean standby;
+  private volatile long probeDueAt = System.nanoTime();
+
+  /**
+   * Whether the nftables maps were readable at the last probe. True until the first probe
+   * completes.
+   */
+  private volatile boolean available = true;
 
   /** Creates a source for this host's maps. */
   public NftSource(NftConfig config) {
@@ -102,7 +117,6 @@ public final class NftSource implements SessionSource {
     this.config = config;
     this.opener = opener;
     this.clock = HostClock.system();
-    this.availability = new NftAvailabilityProbe(opener);
   }
 
   @Override
@@ -191,7 +205,7 @@ public final class NftSource implements SessionSource {
     // of date.
     boolean stopped = poller == null || standby;
     return new SourceStatus(
-        stopped ? availability.isAvailable() : health.connected(),
+        stopped ? isAvailable() : health.connected(),
         health.events(),
         0,
         stopped ? List.of() : health.warnings());
@@ -222,5 +236,32 @@ public final class NftSource implements SessionSource {
   private enum PollerMode {
     INGEST,
     STANDBY
+  }
+
+  /**
+   * Checks whether the nftables maps are readable. The status output uses the result while this
+   * member is not scanning the maps for changes to replicate. The result is cached, and is
+   * refreshed on a background thread when it is old.
+   *
+   * <p>Returns the cached result, and starts a background probe if the result is old. Never blocks.
+   */
+  private boolean isAvailable() {
+    if (System.nanoTime() - probeDueAt >= 0 && probing.compareAndSet(false, true)) {
+      Threads.startDaemon("nft-reach", this::probe);
+    }
+    return available;
+  }
+
+  private void probe() {
+    try (NftMaps maps = opener.open()) {
+      log.debug("nftables is readable and has {} maps.", maps.all().size());
+      available = true;
+    } catch (IOException e) {
+      log.debug("Cannot read the nftables maps: {}", e.toString());
+      available = false;
+    } finally {
+      probeDueAt = System.nanoTime() + AVAILABILITY_CACHE_NANOS;
+      probing.set(false);
+    }
   }
 }

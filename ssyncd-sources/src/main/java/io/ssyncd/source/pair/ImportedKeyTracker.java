@@ -22,7 +22,6 @@ final class ImportedKeyTracker {
 
   private final Map<ImportedRecordGroup, Integer> countByGroup = new HashMap<>();
   private final SortedMap<Scope, Integer> countByScope = new TreeMap<>();
-  private long overflows;
 
   ImportedKeyTracker(int capacity) {
     this.capacity = capacity;
@@ -37,7 +36,6 @@ final class ImportedKeyTracker {
    */
   boolean add(SessionKey key, int connectionNumber) {
     if (lastConnectionByKey.size() >= capacity && !lastConnectionByKey.containsKey(key)) {
-      overflows++;
       return false;
     }
     if (lastConnectionByKey.put(key, connectionNumber) != null) {
@@ -74,10 +72,5 @@ final class ImportedKeyTracker {
    */
   long countKeysLastSeenBeforeConnection(int connectionNumber) {
     return lastConnectionByKey.values().stream().filter(last -> last < connectionNumber).count();
-  }
-
-  /** Returns how often a key was not tracked because the capacity was reached. */
-  long capacityOverflowCount() {
-    return overflows;
   }
 }

@@ -21,7 +21,6 @@ final class LegacyDeletionDelayQueue {
   private final int capacity;
   private final Map<SessionKey, DeferredDeletion> pending = new LinkedHashMap<>();
   private final Map<ImportedRecordGroup, Integer> countByGroup = new LinkedHashMap<>();
-  private long overflows;
 
   private record DeferredDeletion(long dueMs, long masterLastUsedMs) {}
 
@@ -41,7 +40,6 @@ final class LegacyDeletionDelayQueue {
       return;
     }
     if (pending.size() >= capacity) {
-      overflows++;
       return;
     }
     pending.put(key, new DeferredDeletion(dueMs, masterLastUsedMs));
@@ -91,11 +89,6 @@ final class LegacyDeletionDelayQueue {
 
   int size() {
     return pending.size();
-  }
-
-  /** Returns how many deletions were ignored because the capacity was reached. */
-  long ignoredDeletionCount() {
-    return overflows;
   }
 
   /**

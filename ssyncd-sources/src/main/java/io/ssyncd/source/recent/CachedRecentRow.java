@@ -88,14 +88,6 @@ final class CachedRecentRow {
     return hasWriteTimestamp && isIdleSinceRestore(width) ? written : null;
   }
 
-  /** Returns when the client was last seen, in wall-clock milliseconds. */
-  long lastSeenMs(JiffiesMoment moment) {
-    RecentEntry base = written;
-    return base != null && isIdleSinceRestore(moment.width())
-        ? base.lastSeenMs()
-        : moment.toWallMs(row.lastSeen());
-  }
-
   /**
    * Returns whether ssyncd wrote this row and, according to the cached copy, no client packet has
    * refreshed it since.

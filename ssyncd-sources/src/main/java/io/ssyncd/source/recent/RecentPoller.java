@@ -2,6 +2,7 @@ package io.ssyncd.source.recent;
 
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.warning.KernelWarning;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.ProcessorTime;
@@ -13,6 +14,7 @@ import java.nio.file.NoSuchFileException;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
@@ -25,13 +27,13 @@ import org.slf4j.LoggerFactory;
 final class RecentPoller implements Runnable {
   private static final long LONGEST_PAUSE_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final Logger log = LoggerFactory.getLogger(RecentPoller.class);
+  private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
 
   private final KernelTables tables;
   private final SourceHealth health;
   private final WriteBack writeBack;
   private final MissingConntrackEventsCheck conntrackCheck;
   private final Reporter reporter;
-  private final RecentTableTracker tableTracker;
   private final PollSchedule schedule;
   private final ExpiredRecentEntryDeleter expiry;
   private final Semaphore wake = new Semaphore(0);
@@ -41,6 +43,8 @@ final class RecentPoller implements Runnable {
 
   /** The tables that need another full comparison with the replicated state. */
   private final Set<String> tablesToResync = new HashSet<>();
+
+  private final Set<String> present = new TreeSet<>();
 
   private boolean hasPolled;
   private boolean failed;
@@ -66,6 +70,11 @@ final class RecentPoller implements Runnable {
   private volatile PollSchedule.Pace latestScanStats = PollSchedule.Pace.NONE;
   private volatile boolean resyncWanted;
   private volatile boolean earlyScanRequested;
+  private boolean firstListing = true;
+  private boolean tableListStale = true;
+  private long listedAt;
+  private long missingCheckedAt;
+  private boolean restoreNeeded;
 
   RecentPoller(
       KernelTables tables,
@@ -78,7 +87,6 @@ final class RecentPoller implements Runnable {
     this.writeBack = writeBack;
     this.conntrackCheck = conntrackCheck;
     this.reporter = new Reporter(intake, health);
-    this.tableTracker = new RecentTableTracker(tables, health, reporter);
     this.schedule = new PollSchedule(tables.config().interval());
     this.expiry = new ExpiredRecentEntryDeleter(tables, reporter);
   }
@@ -151,8 +159,7 @@ final class RecentPoller implements Runnable {
       return 0;
     }
     long most = Math.min(LONGEST_PAUSE_NANOS, tables.config().interval().toNanos());
-    return Math.max(
-        PollSchedule.SHORTEST_NANOS, schedule.idle(tableTracker.existingTables(), now, most));
+    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(existingTables(), now, most));
   }
 
   /**
@@ -163,7 +170,7 @@ final class RecentPoller implements Runnable {
     try {
       if (resyncWanted) {
         resyncWanted = false;
-        tablesToResync.addAll(tableTracker.existingTables());
+        tablesToResync.addAll(existingTables());
         reporter.resume();
       }
       if (!reporter.isDropped()) {
@@ -185,16 +192,16 @@ final class RecentPoller implements Runnable {
 
   private void pollTablesThatAreDueForScan() throws InterruptedException {
     hasPolled = true;
-    if (tableTracker.refreshTableListIfDue(System.nanoTime())) {
-      scannedTables.retainAll(tableTracker.existingTables());
-      tablesToResync.retainAll(tableTracker.existingTables());
-      schedule.retain(tableTracker.existingTables());
-      health.retain(KernelWarning.TABLE_UNREADABLE.code(), tableTracker.existingTables());
-      health.retain(KernelWarning.TABLE_SLOW.code(), tableTracker.existingTables());
-      health.retain(KernelWarning.TABLE_HITS.code(), tableTracker.existingTables());
+    if (refreshTableListIfDue(System.nanoTime())) {
+      scannedTables.retainAll(existingTables());
+      tablesToResync.retainAll(existingTables());
+      schedule.retain(existingTables());
+      health.retain(KernelWarning.TABLE_UNREADABLE.code(), existingTables());
+      health.retain(KernelWarning.TABLE_SLOW.code(), existingTables());
+      health.retain(KernelWarning.TABLE_HITS.code(), existingTables());
     }
     boolean unused = consumeEarlyScanRequest();
-    for (String name : List.copyOf(tableTracker.existingTables())) {
+    for (String name : List.copyOf(existingTables())) {
       if (isTableScanDue(name)) {
         lastNestedScanNanos = System.nanoTime();
         scanTable(tables.table(name), () -> interleaveSmallTableScans(name));
@@ -211,7 +218,7 @@ final class RecentPoller implements Runnable {
       expiry.deleteExpiredEntriesIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= tableTracker.getAndClearNewTableFlag();
+    writeBackWanted |= getAndClearNewTableFlag();
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -244,7 +251,7 @@ final class RecentPoller implements Runnable {
     lastNestedScanNanos = now;
     earlyScanRequestedDuringScan |= consumeEarlyScanRequest();
     long begin = ProcessorTime.nanos();
-    for (String name : tableTracker.existingTables()) {
+    for (String name : existingTables()) {
       if (!name.equals(currentTable) && schedule.isCheap(name) && isTableScanDue(name)) {
         try {
           scanTable(tables.table(name), () -> {});
@@ -280,7 +287,7 @@ final class RecentPoller implements Runnable {
       if (table.wasRemovedFromKernelSinceOpened()) {
         // The kernel destroyed the table during the scan. Discard the result, because it may mix
         // rows of the destroyed table and of a new table with the same name.
-        tableTracker.markTableListStale();
+        markTableListStale();
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -289,13 +296,13 @@ final class RecentPoller implements Runnable {
       health.pause(name, schedule.pauseNanos(name));
       reading.updateHitCountLimitWarning(health);
     } catch (NoSuchFileException e) {
-      tableTracker.markTableListStale();
+      markTableListStale();
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
       if (table.wasRemovedFromKernelSinceOpened()) {
         // The read failed because the kernel destroyed the table, so reschedule the scan without a
         // warning.
-        tableTracker.markTableListStale();
+        markTableListStale();
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -367,5 +374,153 @@ final class RecentPoller implements Runnable {
       health.warn(KernelWarning.TABLE_EMPTIED.code(), table.name(), text);
       writeBackWanted = true;
     }
+  }
+
+  /** Returns the sorted names of the tables that existed at the last listing. */
+  private Set<String> existingTables() {
+    return present;
+  }
+
+  /**
+   * Forces the next {@link #refreshTableListIfDue} to list the xt_recent directory again. Called
+   * when a table's file was not found.
+   */
+  private void markTableListStale() {
+    tableListStale = true;
+  }
+
+  /**
+   * Tracks which xt_recent tables exist on this host, and warns about missing ones. The kernel
+   * destroys a table when its last iptables rule is removed, but the table's entries stay in the
+   * replicated state.
+   *
+   * <p>Lists the xt_recent tables again if the scan interval has passed or {@link
+   * #markTableListStale} was called. Returns whether the set of tables changed.
+   */
+  private boolean refreshTableListIfDue(long now) {
+    if (!tableListStale && now - listedAt < tables.config().interval().toNanos()) {
+      return false;
+    }
+    tableListStale = false;
+    listedAt = now;
+    List<String> names = listTables();
+    boolean changed = names.size() != present.size() || !present.containsAll(names);
+    if (changed) {
+      forgetTablesRemovedFromKernel(names);
+      names.forEach(this::trackTableIfNew);
+    }
+    firstListing = false;
+    if (changed || now - missingCheckedAt >= MISSING_CHECK_NANOS) {
+      missingCheckedAt = now;
+      warnAboutMissingTables();
+    }
+    return changed;
+  }
+
+  /**
+   * Returns whether a new xt_recent table has appeared since the previous call, so that the
+   * replicated entries must be written to it. Resets the flag.
+   */
+  private boolean getAndClearNewTableFlag() {
+    boolean appeared = restoreNeeded;
+    restoreNeeded = false;
+    return appeared;
+  }
+
+  private List<String> listTables() {
+    try {
+      List<String> names = tables.names();
+      health.connected(true);
+      health.clear(KernelWarning.XT_RECENT_MISSING.code());
+      return names;
+    } catch (IOException e) {
+      health.connected(false);
+      if (areAllTablesMigrated()) {
+        health.clear(KernelWarning.XT_RECENT_MISSING.code());
+        return List.of();
+      }
+      String text =
+          "Cannot list the xt_recent tables. Check that the xt_recent module is loaded: " + e;
+      if (health.warn(KernelWarning.XT_RECENT_MISSING.code(), "", text)) {
+        log.warn(text);
+      }
+      return List.of();
+    }
+  }
+
+  /**
+   * Returns whether this host needs no xt_recent table, because it stores the entries of every
+   * replicated table in another form, such as an nftables map. Returns false if no table is
+   * replicated.
+   */
+  private boolean areAllTablesMigrated() {
+    List<String> held =
+        reporter.table().counts().keySet().stream()
+            .filter(scope -> scope.kind() == Kind.RECENT)
+            .map(Scope::name)
+            .toList();
+    return !held.isEmpty() && held.stream().allMatch(tables::isElsewhere);
+  }
+
+  private void forgetTablesRemovedFromKernel(List<String> existingTableNames) {
+    Set<String> gone = new TreeSet<>(present);
+    gone.removeAll(existingTableNames);
+    for (String name : gone) {
+      KernelTable table = tables.table(name);
+      table.lock().lock();
+      try {
+        int rows = table.knownRows();
+        List<RecentAddress> before = table.clearCacheAndReturnDeletedAddresses();
+        RecentTableChangePublisher.publishPendingRowDeletions(table, before, reporter);
+        log.warn(
+            "The xt_recent table {} has disappeared. Its {} entries stay in the replicated state.",
+            name,
+            rows - before.size());
+        table.letGo();
+      } catch (IOException e) {
+        log.warn(
+            "Cannot close the /proc file of the removed xt_recent table {}: {}",
+            name,
+            e.toString());
+      } finally {
+        table.lock().unlock();
+      }
+    }
+    present.removeAll(gone);
+  }
+
+  private void trackTableIfNew(String name) {
+    if (present.add(name) && !firstListing) {
+      int held = reporter.table().counts().getOrDefault(Scope.table(name), 0);
+      log.info(
+          "The xt_recent table {} has appeared. The replicated state has {} entries for it.",
+          name,
+          held);
+      restoreNeeded |= held > 0;
+    }
+  }
+
+  private void warnAboutMissingTables() {
+    health.clear(KernelWarning.TABLE_MISSING.code());
+    reporter
+        .table()
+        .counts()
+        .forEach(
+            (scope, count) -> {
+              String name = scope.name();
+              if (scope.kind() == Kind.RECENT
+                  && tables.selects(name)
+                  && !present.contains(name)
+                  && !tables.isElsewhere(name)) {
+                health.warn(
+                    KernelWarning.TABLE_MISSING.code(),
+                    name,
+                    "The xt_recent table "
+                        + name
+                        + " does not exist, because no iptables rule uses it. Its "
+                        + count
+                        + " entries stay in the replicated state.");
+              }
+            });
   }
 }

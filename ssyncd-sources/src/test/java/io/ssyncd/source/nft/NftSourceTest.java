@@ -259,7 +259,7 @@ class NftSourceTest {
    */
   @Test
   void deletesExpiredRecordUnlessItIsStillInKernel() {
-    long overMs = System.currentTimeMillis() - NftExpirySweep.GRACE_MS - 1_000;
+    long overMs = System.currentTimeMillis() - NftPoller.EXPIRY_GRACE_MS - 1_000;
     for (int i = 0; i < 2; i++) {
       Element element = new Element(client(i), ONE, 0, overMs);
       intake.applyAsIfCommittedByAnotherMember(
