@@ -8,6 +8,7 @@ import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPac
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.core.domain.properties.HasName.Predicates.nameMatching;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
+import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.fields;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -15,11 +16,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
 import com.tngtech.archunit.core.domain.JavaConstructor;
+import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.domain.Source;
 import com.tngtech.archunit.junit.ArchTest;
 import com.tngtech.archunit.lang.ArchRule;
 import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.admin.OperatorCommands;
+import io.ssyncd.node.cluster.Cluster;
+import io.ssyncd.node.health.Health;
+import io.ssyncd.node.leader.Leadership;
+import io.ssyncd.node.replication.Replication;
+import io.ssyncd.node.status.Reporting;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -456,11 +464,13 @@ final class DependencyRules {
 
   /**
    * A class wires the components that it keeps in a field, or that its constructors take or create.
-   * A component is a top-level class of a package behind the facade, other than an enum.
+   * A component is a top-level class of the product, other than an enum, a record or an interface.
+   * Behind the node's facade, records and interfaces count too.
    */
   @ArchTest
-  static void noNodeClassWiresTooManyComponents(JavaClasses classes) {
-    for (JavaClass type : classes.that(resideInAPackage(NODE))) {
+  static void noClassWiresTooManyComponents(JavaClasses classes) {
+    for (JavaClass type :
+        classes.that(not(resideInAnyPackage(concat(TEST_SUPPORT_PACKAGES, POUND_SIMULATOR))))) {
       List<JavaClass> used = new ArrayList<>();
       type.getFields().forEach(field -> used.add(field.getRawType()));
       for (JavaConstructor constructor : type.getConstructors()) {
@@ -469,7 +479,7 @@ final class DependencyRules {
       }
       assertThat(
               used.stream()
-                  .filter(DependencyRules::isNodeComponent)
+                  .filter(DependencyRules::isComponent)
                   .map(JavaClass::getSimpleName)
                   .distinct())
           .as("the components that %s wires", type.getName())
@@ -477,12 +487,31 @@ final class DependencyRules {
     }
   }
 
-  private static boolean isNodeComponent(JavaClass type) {
-    return type.getPackageName().startsWith("io.ssyncd.node.")
+  private static boolean isComponent(JavaClass type) {
+    boolean valueOrContract = type.isRecord() || type.isInterface();
+    return type.getPackageName().startsWith(valueOrContract ? "io.ssyncd.node." : "io.ssyncd.")
         && !type.isArray()
         && type.isTopLevelClass()
         && !type.isEnum();
   }
+
+  /** The rest of a member reaches a part only through its methods. */
+  @ArchTest
+  static final ArchRule partsKeepTheirComponentsPrivate =
+      fields()
+          .that()
+          .areDeclaredInClassesThat(
+              belongToAnyOf(
+                  Cluster.class,
+                  Replication.class,
+                  Health.class,
+                  OperatorCommands.class,
+                  Leadership.class,
+                  Reporting.class))
+          .and()
+          .doNotHaveModifier(JavaModifier.SYNTHETIC)
+          .should()
+          .bePrivate();
 
   @ArchTest
   static final ArchRule internalNodePackagesAreNotUsedFromOutside =
