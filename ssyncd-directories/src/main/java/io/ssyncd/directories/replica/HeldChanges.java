@@ -18,7 +18,9 @@ import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.DeletionBrake;
 import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.merge.Version.Origin;
+import io.ssyncd.log.concurrent.Pacer;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -35,6 +37,8 @@ import org.slf4j.LoggerFactory;
  * can start the same hold.
  */
 final class HeldChanges {
+  private static final Pacer COUNT_PACER = new Pacer(10, Duration.ZERO, Duration.ofSeconds(5));
+
   private static final Logger log = LoggerFactory.getLogger(HeldChanges.class);
 
   /** Deletions wait until they pause, so that the brake sees a whole {@code rm -r} at once. */
@@ -107,7 +111,7 @@ final class HeldChanges {
       if (ready.changes() > 0 && !moreMayFollow) {
         publish(inspectedUntil, ready);
       }
-      Signal.pause(Math.min(10 * countingMs, 5_000));
+      Signal.pause(COUNT_PACER.pauseMillis(countingMs));
     }
   }
 

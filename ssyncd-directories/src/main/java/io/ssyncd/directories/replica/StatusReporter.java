@@ -9,6 +9,7 @@ import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.KeptTable;
 import io.ssyncd.directories.index.PendingTable;
+import io.ssyncd.log.concurrent.Pacer;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Comparator;
@@ -20,6 +21,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Derives the status of an open directory. Reading the status never waits for the store's lock. */
 final class StatusReporter {
+  private static final Pacer COUNT_PACER = new Pacer(50, Duration.ZERO, Duration.ofSeconds(10));
+
   private final Store store;
   private final DirectoryIndex index;
   private final Publisher publisher;
@@ -140,7 +143,7 @@ final class StatusReporter {
             index.kept.summarize(),
             index.pending.summarize(PathReports.EXAMPLES));
     long tookMs = Store.now() - began;
-    nextCount = tookMs < 20 ? 0 : Store.now() + Math.min(50 * tookMs, 10_000);
+    nextCount = tookMs < 20 ? 0 : Store.now() + COUNT_PACER.pauseMillis(tookMs);
     return counts;
   }
 

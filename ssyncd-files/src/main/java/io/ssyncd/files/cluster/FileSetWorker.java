@@ -8,6 +8,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.UnpublishablePath;
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -36,7 +37,7 @@ final class FileSetWorker implements AutoCloseable {
    * Limits the share of time spent on updating the {@link io.ssyncd.files.LocalEditHistory}. If an
    * update takes 100 ms, the next one starts at least 500 ms after that update began.
    */
-  private static final int OBSERVE_INTERVAL_FACTOR = 5;
+  private static final Pacer OBSERVE_PACER = new Pacer(5, Duration.ZERO);
 
   private static final Logger log = LoggerFactory.getLogger(FileSetWorker.class);
 
@@ -350,7 +351,7 @@ final class FileSetWorker implements AutoCloseable {
           name,
           e);
     }
-    observeNanos = began + OBSERVE_INTERVAL_FACTOR * (System.nanoTime() - began);
+    observeNanos = began + OBSERVE_PACER.pauseNanos(System.nanoTime() - began);
   }
 
   /**

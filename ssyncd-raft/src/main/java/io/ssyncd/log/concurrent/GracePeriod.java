@@ -24,14 +24,25 @@ public final class GracePeriod {
     return hasExpired(nowNanos);
   }
 
+  /** Starts the period anew, for a condition that counts from the last time it was absent. */
+  public void restart(long nowNanos) {
+    running = true;
+    sinceNanos = nowNanos;
+  }
+
+  /** Ends the period early, for a condition that is too severe to tolerate. */
+  public void expire(long nowNanos) {
+    restart(nowNanos - periodNanos);
+  }
+
   /** Returns whether the condition held at the last update, and began at least a period ago. */
   public boolean hasExpired(long nowNanos) {
     return running && nowNanos - sinceNanos >= periodNanos;
   }
 
-  /** Returns whether the condition held at the last update. */
-  public boolean isRunning() {
-    return running;
+  /** Returns whether the period has begun and has not expired yet. */
+  public boolean isTolerating(long nowNanos) {
+    return running && !hasExpired(nowNanos);
   }
 
   /** Records that the condition has ended. */

@@ -204,19 +204,19 @@ public final class DataDirectory implements AutoCloseable {
     return missingDirectoryWarning;
   }
 
-  void warnIfDirectoryRemovedOrReplaced() {
+  /** Updates and returns {@link #removedOrReplacedWarning}. May block on disk I/O. */
+  public @Nullable Warning checkIfRemovedOrReplaced() {
     if (Objects.equals(fileKey(directory.resolve("lock")), lockKey)) {
       missingDirectoryWarning = null;
-    } else if (missingDirectoryWarning == null) {
-      Warning warning =
+    } else {
+      missingDirectoryWarning =
           HostWarning.DATA_DIRECTORY_GONE.createWarning(
               "The data directory "
                   + directory
                   + " was removed or replaced, so this member's changes are no longer saved to"
                   + " disk. Restart this member while a majority of the other members is in sync.");
-      missingDirectoryWarning = warning;
-      log.error("{}", warning.text());
     }
+    return missingDirectoryWarning;
   }
 
   /**

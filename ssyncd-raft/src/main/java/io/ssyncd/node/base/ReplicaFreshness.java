@@ -46,14 +46,10 @@ public final class ReplicaFreshness {
     }
   }
 
-  /**
-   * Saves the time and index to disk if they are due, and checks that the data directory still
-   * exists. May block on disk I/O.
-   */
+  /** Saves the time and index to disk if they are due. May block on disk I/O. */
   public void saveLastUpToDateTimeIfDue() {
     long current = upToDateAtMs;
     long currentIndex = index;
-    directory.warnIfDirectoryRemovedOrReplaced();
     Duration interval = currentIndex == savedIndex ? IDLE_SAVE_INTERVAL : SAVE_INTERVAL;
     if (Math.abs(current - savedAtMs) >= interval.toMillis()) {
       savedAtMs = current;

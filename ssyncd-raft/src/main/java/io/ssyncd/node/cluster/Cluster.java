@@ -3,6 +3,7 @@ package io.ssyncd.node.cluster;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.LocalReplica;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
@@ -12,14 +13,15 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.runtime.MemberRuntime;
-import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import org.slf4j.event.Level;
 
 /**
  * Tells the other parts about the cluster and the local replica. Thread-safe, unless a method says
@@ -34,6 +36,7 @@ public final class Cluster {
   private final ReplicaConsistencyChecker digests;
   private final LocalReplica replica;
   private final MemberContext context;
+  private final WarningRegistry warnings;
 
   /**
    * @param onVipMoved may be called on any thread
@@ -51,6 +54,7 @@ public final class Cluster {
     Set<Integer> serviceCodes = services.servicesByCode().keySet();
     this.services = services;
     this.context = context;
+    this.warnings = warnings;
     replica = new LocalReplica(context, serviceCodes);
     vipMonitor =
         new LocalVipMonitor(runtime, config, host, context.threads().vipPoller(), onVipMoved);
@@ -122,8 +126,13 @@ public final class Cluster {
 
   public void startSavingFreshness() {
     Duration interval = context.tuning().vipPollInterval().multipliedBy(2);
-    NodeLoop diskThread = context.threads().persistence();
-    diskThread.scheduleRepeating(interval, replica.freshness()::saveLastUpToDateTimeIfDue);
+    context.threads().persistence().scheduleRepeating(interval, this::saveFreshness);
+  }
+
+  private void saveFreshness() {
+    Warning gone = context.directory().checkIfRemovedOrReplaced();
+    warnings.logChange(HostWarning.DATA_DIRECTORY_GONE, Level.ERROR, gone);
+    replica.freshness().saveLastUpToDateTimeIfDue();
   }
 
   public void recordFreshness(LogStatus now) {

@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.Intake;
@@ -76,7 +77,7 @@ public final class LocalFeed {
   private final FeedReadiness readiness = new FeedReadiness(this);
   private final LocalChangeForwardingSwitch standby;
   private long comparedNanos;
-  private final long openedNanos;
+  private final GracePeriod connecting = new GracePeriod(CONNECT_GRACE);
   private volatile boolean ingesting;
 
   /**
@@ -96,7 +97,7 @@ public final class LocalFeed {
     this.runtime = runtime;
     this.standby = new LocalChangeForwardingSwitch(runtime, this);
     this.comparedNanos = runtime.nanoTime() - COMPATIBILITY_CHECK_INTERVAL.toNanos();
-    this.openedNanos = runtime.nanoTime();
+    connecting.restart(runtime.nanoTime());
     this.feed = feed;
     this.endpoint = new ExceptionCatchingEndpoint(runtime, feed, endpoint);
     this.openError = openError;
@@ -309,7 +310,7 @@ public final class LocalFeed {
     return !now.connected()
         && (!endpoint.isOpen()
             || !now.warnings().isEmpty()
-            || runtime.nanoTime() - openedNanos >= CONNECT_GRACE.toNanos());
+            || connecting.hasExpired(runtime.nanoTime()));
   }
 
   /**

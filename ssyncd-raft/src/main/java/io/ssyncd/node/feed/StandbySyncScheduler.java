@@ -6,6 +6,7 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
@@ -61,9 +62,6 @@ public final class StandbySyncScheduler implements TableListener {
    */
   private static final Duration SERVING_GRACE_PERIOD = Duration.ofSeconds(5);
 
-  /** A warning is raised if the initial standby sync takes longer than this. */
-  private static final Duration INITIAL_SYNC_WARNING_DELAY = Duration.ofSeconds(10);
-
   private static final Duration RETRY = Duration.ofSeconds(2);
 
   /**
@@ -83,7 +81,7 @@ public final class StandbySyncScheduler implements TableListener {
   private volatile CpuBudget budget;
   private final SortedMap<Feed, StandbySyncTracker> feedSyncs = new ConcurrentSkipListMap<>();
   private volatile boolean following;
-  private @Nullable Long lastLeaderNanos;
+  private final GracePeriod steppedDown = new GracePeriod(SERVING_GRACE_PERIOD);
 
   /**
    * @param table the replicated state with timestamps in this host's clock
@@ -153,7 +151,7 @@ public final class StandbySyncScheduler implements TableListener {
             && caughtUp.getAsBoolean();
     long now = runtime.nanoTime();
     if (state != NodeState.FOLLOWER) {
-      lastLeaderNanos = now;
+      steppedDown.restart(now);
       feedSyncs.values().removeIf(feed -> !feed.localFeed().isActiveActive());
     }
     reconcileSyncTrackers();
@@ -262,9 +260,7 @@ public final class StandbySyncScheduler implements TableListener {
     }
     // If this member was the leader a moment ago, it may still have clients, unless the VIP is
     // known to be on another host.
-    boolean led =
-        lastLeaderNanos != null && nowNanos - lastLeaderNanos < SERVING_GRACE_PERIOD.toNanos();
-    return led && where.mayHoldVip()
+    return steppedDown.isTolerating(nowNanos) && where.mayHoldVip()
         ? "this member was the leader a moment ago and may still receive client traffic"
         : null;
   }
@@ -426,7 +422,7 @@ public final class StandbySyncScheduler implements TableListener {
 
   private static Optional<String> explainWhySyncIsBehind(StandbySyncTracker feed, long nowNanos) {
     String paused = feed.standbySyncStatus().paused();
-    return paused == null && feed.isInitialSyncOverdue(nowNanos, INITIAL_SYNC_WARNING_DELAY)
+    return paused == null && feed.isInitialSyncOverdue(nowNanos)
         ? Optional.of("the initial sync is still in progress")
         : Optional.ofNullable(paused);
   }

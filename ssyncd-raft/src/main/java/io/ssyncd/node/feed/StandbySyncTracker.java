@@ -1,6 +1,7 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
@@ -24,6 +25,9 @@ import org.jspecify.annotations.Nullable;
  * other methods run on the node thread.
  */
 final class StandbySyncTracker {
+  /** A warning is raised if the initial standby sync takes longer than this. */
+  static final Duration INITIAL_SYNC_WARNING_DELAY = Duration.ofSeconds(10);
+
   /**
    * The maximum number of changed tables or maps that are tracked individually. If more have
    * changed, the next write also covers the unchanged ones.
@@ -53,11 +57,10 @@ final class StandbySyncTracker {
   private long writtenChangeCount;
 
   /**
-   * The {@link MemberRuntime#nanoTime} at which a write of all records became necessary, or null
-   * once that write has finished. Such a write is necessary at startup, and after the proxy or the
-   * kernel has lost its records.
+   * Runs while a write of all records is necessary. Such a write is necessary at startup, and after
+   * the proxy or the kernel has lost its records.
    */
-  private @Nullable Long initialSyncSinceNanos;
+  private final GracePeriod initialSync = new GracePeriod(INITIAL_SYNC_WARNING_DELAY);
 
   /** Whether the sink has requested a write since the last one started. */
   private boolean writeRequested;
@@ -93,7 +96,7 @@ final class StandbySyncTracker {
    */
   StandbySyncTracker(MemberRuntime runtime, LocalFeed local, Backoff retry) {
     this.runtime = runtime;
-    this.initialSyncSinceNanos = runtime.nanoTime();
+    initialSync.restart(runtime.nanoTime());
     this.lastWriteEndNanos = runtime.nanoTime();
     this.lastFullSyncNanos = runtime.nanoTime();
     this.local = local;
@@ -126,8 +129,7 @@ final class StandbySyncTracker {
       // Count at least one change as unwritten, so that the status shows a lag until the lost
       // records have been written to the proxy or the kernel again.
       changeCount += changeCount == writtenChangeCount ? 1 : 0;
-      initialSyncSinceNanos =
-          initialSyncSinceNanos == null ? Long.valueOf(nowNanos) : initialSyncSinceNanos;
+      initialSync.update(/* holds= */ true, nowNanos);
       markScopesDirty(scopes);
     }
   }
@@ -238,7 +240,7 @@ final class StandbySyncTracker {
           local.health().describeRecordsThatFailedToRestore() == null
               ? changeCountAtWriteStart
               : writtenChangeCount;
-      initialSyncSinceNanos = null;
+      initialSync.reset();
       writes++;
       records += reports.stream().mapToLong(each -> each.applied() + each.removed()).sum();
       retry.reset();
@@ -265,11 +267,11 @@ final class StandbySyncTracker {
   }
 
   /**
-   * Returns whether the proxy or the kernel has been waiting longer than {@code threshold} for a
-   * write of all records, as is needed at startup and after its records were lost.
+   * Returns whether the proxy or the kernel has been waiting too long for a write of all records,
+   * as is needed at startup and after its records were lost.
    */
-  synchronized boolean isInitialSyncOverdue(long nowNanos, Duration threshold) {
-    return initialSyncSinceNanos != null && nowNanos - initialSyncSinceNanos > threshold.toNanos();
+  synchronized boolean isInitialSyncOverdue(long nowNanos) {
+    return initialSync.hasExpired(nowNanos);
   }
 
   /** Sets the reason why standby sync is paused, or null if it is running. */

@@ -1,5 +1,6 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
@@ -87,7 +88,7 @@ final class UnwrittenRecordEstimator {
    */
   private @Nullable Long writtenNanos;
 
-  private @Nullable Long excessSinceNanos;
+  private final GracePeriod excess = new GracePeriod(GRACE_PERIOD);
 
   /**
    * The counter values at the start of a write to the proxy or the kernel. If the write succeeds,
@@ -245,15 +246,13 @@ final class UnwrittenRecordEstimator {
       return Readiness.catchingUp("the initial standby sync is in progress", records, estimate);
     }
     if (estimate.compareTo(Readiness.MAX_DELAY) <= 0) {
-      excessSinceNanos = null;
+      excess.reset();
       return Readiness.READY;
     }
-    long since = excessSinceNanos == null ? nowNanos : excessSinceNanos;
     if (estimate.compareTo(Readiness.MAX_DELAY.multipliedBy(IMMEDIATE_REPORT_FACTOR)) > 0) {
-      since = nowNanos - GRACE_PERIOD.toNanos();
+      excess.expire(nowNanos);
     }
-    excessSinceNanos = since;
-    return nowNanos - since >= GRACE_PERIOD.toNanos()
+    return excess.update(/* holds= */ true, nowNanos)
         ? Readiness.catchingUp(
             "the standby sync has not yet written all replicated records", records, estimate)
         : Readiness.READY;

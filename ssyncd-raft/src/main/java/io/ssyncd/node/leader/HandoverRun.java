@@ -1,6 +1,7 @@
 package io.ssyncd.node.leader;
 
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.MemberReadiness;
@@ -241,7 +242,7 @@ final class HandoverRun {
   private @Nullable HandoverReport rehearse(String standby, Duration timeout)
       throws InterruptedException {
     long start = now();
-    long refusedSince = Long.MAX_VALUE;
+    GracePeriod refusal = new GracePeriod(Duration.ofMillis(SETTLE_TIME));
     while (true) {
       if (isCancelled()) {
         return notStarted(standby, INTERRUPTED);
@@ -260,9 +261,8 @@ final class HandoverRun {
             ? notStarted(standby, blocked.get(0))
             : new HandoverAttempt(this, standby).run(/* comeBack= */ true);
       }
-      refusedSince =
-          check.verdict() == Verdict.REFUSE ? Math.min(refusedSince, now()) : Long.MAX_VALUE;
-      if (now() - refusedSince >= SETTLE_TIME || now() - start >= timeout.toMillis()) {
+      if (refusal.update(check.verdict() == Verdict.REFUSE, runtime.nanoTime())
+          || now() - start >= timeout.toMillis()) {
         return notStarted(standby, check.reason());
       }
       step = check.reason();

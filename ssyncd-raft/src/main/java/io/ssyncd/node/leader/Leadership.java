@@ -206,7 +206,7 @@ public final class Leadership {
     currentWarnings = findWarnings(facts, last);
     Optional<Warning> deaf =
         currentWarnings.stream().filter(PoundWarning.DEAF_LEADS::matches).findAny();
-    warnings.logChange(PoundWarning.DEAF_LEADS, deaf.map(Warning::text).orElse(""), "");
+    warnings.logChange(PoundWarning.DEAF_LEADS, Level.WARN, deaf.orElse(null));
   }
 
   /** Decides and acts on behalf of the node thread, which is stalled. */

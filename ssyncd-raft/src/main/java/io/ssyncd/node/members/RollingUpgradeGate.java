@@ -2,6 +2,7 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
@@ -54,7 +55,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
   private final ClusterMemberView members;
   private final SessionTable table;
   private final SortedSet<Integer> supportedFormats;
-  private final long begunNanos;
+  private final GracePeriod startup = new GracePeriod(UNREACHABLE_GRACE_PERIOD);
   private final Map<Integer, CachedCompatibilityResult> cachedChecks = new HashMap<>();
   private long epoch = -1;
 
@@ -73,7 +74,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
       SessionTable table,
       Collection<Integer> services) {
     this.runtime = runtime;
-    this.begunNanos = runtime.nanoTime();
+    startup.restart(runtime.nanoTime());
     this.members = members;
     this.table = table;
     SortedSet<Integer> formats = new TreeSet<>(services);
@@ -190,7 +191,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
    * checked here.
    */
   public List<String> membersBlockingUpgrade(boolean isLeader, long nowNanos) {
-    boolean inGracePeriod = nowNanos - begunNanos < UNREACHABLE_GRACE_PERIOD.toNanos();
+    boolean inGracePeriod = startup.isTolerating(nowNanos);
     Function<Integer, List<String>> blockingMembers =
         formatCode ->
             inGracePeriod && formatCode == LABELS

@@ -15,12 +15,14 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 
 /**
  * Collects, delays and logs this member's warnings.
@@ -62,7 +64,7 @@ public final class WarningRegistry {
   private final String self;
   private final Map<Section, List<Supplier<List<Warning>>>> sources = new EnumMap<>(Section.class);
   private final List<Runnable> polls = new ArrayList<>();
-  private final Map<WarningType, String> logged = new HashMap<>();
+  private final Map<WarningType, String> logged = new ConcurrentHashMap<>();
 
   private final Map<String, MemberReadiness> loggedReadiness = new HashMap<>();
   private Map<List<String>, Integer> samplesByFault = Map.of();
@@ -111,19 +113,24 @@ public final class WarningRegistry {
   }
 
   /**
-   * Logs a problem once per change of its text. Call on the node thread.
+   * Logs a warning once per change of its text. Thread-safe.
    *
-   * @param problem empty if there is none
-   * @param resolution the message for the end of the problem; empty for none
+   * @param warning null once the problem has ended
    */
+  public void logChange(WarningType type, Level level, @Nullable Warning warning) {
+    if (warning == null) {
+      logged.remove(type);
+    } else if (!warning.text().equals(logged.put(type, warning.text()))) {
+      log.atLevel(level).log("{}", warning.text());
+    }
+  }
+
+  /** Also logs the resolution when the problem's text becomes empty. Call on the node thread. */
   public void logChange(WarningType type, String problem, String resolution) {
-    if (!problem.equals(logged.getOrDefault(type, ""))) {
-      logged.put(type, problem);
-      if (!problem.isEmpty()) {
-        log.warn("{}", problem);
-      } else if (!resolution.isEmpty()) {
-        log.info("{}", resolution);
-      }
+    if (!problem.isEmpty()) {
+      logChange(type, Level.WARN, type.createWarning(problem));
+    } else if (logged.remove(type) != null) {
+      log.info("{}", resolution);
     }
   }
 

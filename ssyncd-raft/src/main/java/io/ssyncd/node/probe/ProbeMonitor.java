@@ -414,7 +414,7 @@ public final class ProbeMonitor implements AutoCloseable {
           attempts.add(attempt(context.self(), target));
         }
       }
-      return ProbeRunner.all(attempts).thenApplyAsync(all -> toRound(members, all), thread);
+      return runner.all(attempts).thenApplyAsync(all -> toRound(members, all), thread);
     }
 
     private CompletableFuture<Attempt> attempt(String from, String target) {

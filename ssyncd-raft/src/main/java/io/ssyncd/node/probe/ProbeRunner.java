@@ -84,9 +84,9 @@ public final class ProbeRunner implements AutoCloseable {
     return all(probes.stream().map(probe -> run(prober, probe, VIP, timeout)).toList());
   }
 
-  static <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
+  <T> CompletableFuture<List<T>> all(List<CompletableFuture<T>> futures) {
     return CompletableFuture.allOf(futures.toArray(CompletableFuture<?>[]::new))
-        .thenApply(done -> futures.stream().map(CompletableFuture::join).toList());
+        .thenApply(done -> futures.stream().map(runtime::join).toList());
   }
 
   /**

@@ -4,6 +4,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.LeaderChange;
 import io.ssyncd.node.MemberReadiness;
@@ -77,7 +78,7 @@ public final class Reporting {
   private final OperatorCommands commands;
   private final Health health;
   private final long startedMs;
-  private final Duration quorumGracePeriod;
+  private final GracePeriod quorumGracePeriod;
   private final List<NodeChange.Listener> listeners;
   private volatile LogConfig configuredMembership;
   private volatile @Nullable Warning haltWarning;
@@ -85,7 +86,6 @@ public final class Reporting {
   private byte[] published = new byte[0];
   private @Nullable NodeState reportedState;
   private boolean quorum;
-  private long quorumSeenNanos;
 
   /** What the embedding program has registered. Both lists are thread-safe, and may grow later. */
   public record Extensions(List<NodeChange.Listener> listeners, List<StatusPart> statusParts) {}
@@ -113,8 +113,8 @@ public final class Reporting {
     vipFlaps = new VipFlapDetector(context.config().promotion().following().holdDown());
     leaders = new LeaderChangeHistory(context.runtime(), context.tuning().memberStatusMaxAge());
     listeners = extensions.listeners();
-    quorumGracePeriod =
-        Duration.ofMillis(PolicySettings.of(context.config(), context.tuning()).minOutage());
+    long minOutageMs = PolicySettings.of(context.config(), context.tuning()).minOutage();
+    quorumGracePeriod = new GracePeriod(Duration.ofMillis(minOutageMs));
     startedMs = context.runtime().currentTimeMillis();
     status =
         new NodeStatusAssembler(
@@ -343,12 +343,12 @@ public final class Reporting {
   public void notifyIfQuorumChanged(LogStatus current) {
     long now = context.runtime().nanoTime();
     if (current.quorum()) {
-      quorumSeenNanos = now;
+      quorumGracePeriod.restart(now);
     }
     if (current.quorum() && !quorum) {
       quorum = true;
       notifyListeners(NodeChange.What.QUORUM_BACK, reportedState);
-    } else if (quorum && now - quorumSeenNanos >= quorumGracePeriod.toNanos()) {
+    } else if (quorum && quorumGracePeriod.hasExpired(now)) {
       quorum = false;
       notifyListeners(NodeChange.What.QUORUM_LOST, reportedState);
     }

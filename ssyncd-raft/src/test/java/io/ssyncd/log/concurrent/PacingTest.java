@@ -26,4 +26,19 @@ class PacingTest {
     assertThat(grace.hasExpired(16)).isFalse();
     assertThat(grace.hasExpired(17)).isTrue();
   }
+
+  @Test
+  void gracePeriodCanBeRestartedAndEndedEarly() {
+    GracePeriod grace = new GracePeriod(Duration.ofNanos(10));
+    assertThat(grace.isTolerating(0)).isFalse();
+
+    grace.restart(0);
+    grace.restart(5);
+    assertThat(grace.isTolerating(14)).isTrue();
+    assertThat(grace.isTolerating(15)).isFalse();
+
+    grace.restart(20);
+    grace.expire(21);
+    assertThat(grace.update(true, 21)).isTrue();
+  }
 }

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,16 +50,16 @@ class DataDirectoryTest {
   void warnsWhenTheDirectoryIsRemovedWhileOpen() throws Exception {
     Path made = directory.resolve("data");
     try (DataDirectory opened = DataDirectory.open(made, "prod", "lb1", false)) {
-      new ReplicaFreshness(MemberRuntime.system(), opened).saveLastUpToDateTimeIfDue();
+      opened.checkIfRemovedOrReplaced();
       assertThat(opened.removedOrReplacedWarning()).isNull();
       Files.move(made, directory.resolve("away"));
-      new ReplicaFreshness(MemberRuntime.system(), opened).saveLastUpToDateTimeIfDue();
+      opened.checkIfRemovedOrReplaced();
       assertThat(opened.removedOrReplacedWarning())
           .extracting("code")
           .isEqualTo("data-directory-gone");
       Files.createDirectory(made);
       Files.writeString(made.resolve("lock"), "another's");
-      new ReplicaFreshness(MemberRuntime.system(), opened).saveLastUpToDateTimeIfDue();
+      opened.checkIfRemovedOrReplaced();
       assertThat(opened.removedOrReplacedWarning())
           .extracting("text")
           .asString()

@@ -2,6 +2,7 @@ package io.ssyncd.sink.nft;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Bytes;
@@ -41,7 +42,7 @@ final class NftBackendComparison {
   private volatile Set<String> usable = Set.of();
 
   // The following fields are guarded by this object's monitor.
-  private final Map<String, Long> firstConfirmedNanos = new HashMap<>();
+  private final Map<String, GracePeriod> graceByBackend = new HashMap<>();
   private final Set<String> overdue = new TreeSet<>();
   private String lastResponder = "";
   private boolean requestInFlight;
@@ -72,7 +73,7 @@ final class NftBackendComparison {
   }
 
   private synchronized void askLeader(PeerEndpoints cluster, Set<String> missing) {
-    firstConfirmedNanos.keySet().retainAll(missing);
+    graceByBackend.keySet().retainAll(missing);
     overdue.retainAll(missing);
     // During an election the last result stands, because it affects the choice of the next leader.
     String leader = cluster.leader();
@@ -98,11 +99,12 @@ final class NftBackendComparison {
     lastResponder = leader;
     List<String> confirmed = response == null ? List.of() : decode(response);
     long now = System.nanoTime();
-    firstConfirmedNanos.keySet().retainAll(confirmed);
+    graceByBackend.keySet().retainAll(confirmed);
     overdue.retainAll(confirmed);
     for (String backend : confirmed) {
-      if (now - firstConfirmedNanos.computeIfAbsent(backend, key -> now)
-          >= GRACE_PERIOD.toNanos()) {
+      GracePeriod grace =
+          graceByBackend.computeIfAbsent(backend, key -> new GracePeriod(GRACE_PERIOD));
+      if (grace.update(/* holds= */ true, now)) {
         overdue.add(backend);
       }
     }

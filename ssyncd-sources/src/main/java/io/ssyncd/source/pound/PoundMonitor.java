@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
@@ -43,8 +44,8 @@ public final class PoundMonitor {
   private final PoundReconnectRateLimiter reconnects = new PoundReconnectRateLimiter();
   private @Nullable PoundConnection watched;
   private @Nullable ThirdPartyConnectionDetector detector;
-  private long connectedNanos;
-  private long runningNanos;
+  private final GracePeriod disconnected = new GracePeriod(GRACE);
+  private final GracePeriod suspended = new GracePeriod(GRACE);
   private long pingNanos;
 
   /** Creates a monitor for the Pound process that {@code link} connects to. */
@@ -73,13 +74,13 @@ public final class PoundMonitor {
       watched = connection;
       detector =
           process.pid() == 0 ? null : ThirdPartyConnectionDetector.startWatching(link.socketPath());
-      runningNanos = now;
+      suspended.restart(now);
       pingNanos = now;
     }
-    connectedNanos = now;
+    disconnected.restart(now);
     if (!process.isSuspendedBySignalOrDebugger()) {
-      runningNanos = now;
-    } else if (now - runningNanos > GRACE.toNanos()) {
+      suspended.restart(now);
+    } else if (suspended.hasExpired(now)) {
       return Readiness.unavailable("Pound (pid " + process.pid() + ") is stopped by a signal");
     }
     if (connection.isStalled() || isPingOverdue(connection, now)) {
@@ -121,9 +122,7 @@ public final class PoundMonitor {
   private Readiness readinessWhileDisconnected(long now) {
     Warning problem = link.connectionProblem();
     boolean reconnecting =
-        watched != null
-            && now - connectedNanos < GRACE.toNanos()
-            && watched.peer().process().isRunning();
+        watched != null && disconnected.isTolerating(now) && watched.peer().process().isRunning();
     return problem == null || reconnecting
         ? CONNECTING
         : Readiness.unavailable("Pound is not reachable (" + problem.code() + ")");

@@ -219,7 +219,6 @@ final class CodingRules {
           entry("ClearOrPurgeWatermark.encodeAsNewRequestId", PUBLIC_API),
           entry("ReadIsolation.<init>", "No thread blocks under its lock."),
           entry("Histories", "It reads the files of a real log, and its API takes no runtime."),
-          entry("ProbeRunner.all", "It joins only futures that have completed."),
           entry("SipHash.withRandomKey", "The key protects every hash table of the process."),
           entry("LossSignal", "It forwards the timeouts that a caller sets."),
           entry("TestCluster", "It starts real members for the tests of other programs."));

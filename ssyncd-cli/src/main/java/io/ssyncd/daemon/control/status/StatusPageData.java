@@ -18,6 +18,7 @@ import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
 import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
+import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberDetails;
 import io.ssyncd.node.SyncNode;
@@ -25,6 +26,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningGroups;
 import io.ssyncd.table.TableView;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -67,11 +69,10 @@ public final class StatusPageData {
           "keepalived");
 
   /**
-   * The pause between two counts of the sessions per backend, as a multiple of the time that the
-   * last count took. A factor of 100 limits counting to about 1% of one CPU. The pause matters only
-   * where {@link TableView#countsByTarget} has no current counts.
+   * Limits counting to about 1% of one CPU. The pause matters only where {@link
+   * TableView#countsByTarget} has no current counts.
    */
-  private static final int RECOUNT_PAUSE_FACTOR = 100;
+  private static final Pacer RECOUNT_PACER = new Pacer(100, Duration.ZERO);
 
   private final SyncNode node;
   private final Supplier<ServiceSummaries> services;
@@ -260,7 +261,7 @@ public final class StatusPageData {
     if (begin - countAgainNanos >= 0) {
       counted = backends.currentCounts();
       long end = System.nanoTime();
-      countAgainNanos = end + RECOUNT_PAUSE_FACTOR * (end - begin);
+      countAgainNanos = end + RECOUNT_PACER.pauseNanos(end - begin);
     }
     return counted.rows();
   }
