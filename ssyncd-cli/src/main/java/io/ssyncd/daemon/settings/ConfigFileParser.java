@@ -8,15 +8,20 @@ import com.typesafe.config.ConfigIncluder;
 import com.typesafe.config.ConfigObject;
 import com.typesafe.config.ConfigParseOptions;
 import com.typesafe.config.ConfigSyntax;
+import com.typesafe.config.ConfigUtil;
 import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
@@ -55,6 +60,8 @@ public final class ConfigFileParser {
               options
                   .setOriginDescription(file.toString())
                   .setIncluder(new RelativeIncludeResolver(file)));
+    } catch (InvalidPathException e) {
+      throw invalidPath(file, e);
     } catch (NoSuchFileException e) {
       throw new SettingsException(
           List.of(
@@ -78,7 +85,7 @@ public final class ConfigFileParser {
     }
   }
 
-  /** Resolves HOCON substitutions, and rejects keys and values that were not valid UTF-8. */
+  /** Resolves HOCON substitutions, and rejects keys and values with unusable characters. */
   public static Config resolveSubstitutions(Config unresolvedConfig, Path file)
       throws SettingsException {
     Config config;
@@ -87,24 +94,36 @@ public final class ConfigFileParser {
     } catch (ConfigException e) {
       throw toSettingsException(file, e);
     }
-    List<String> encodingErrors =
-        config.entrySet().stream()
-            .filter(
-                each ->
-                    (each.getKey() + each.getValue().unwrapped()).indexOf(REPLACEMENT_CHARACTER)
-                        >= 0)
-            .map(
-                each ->
-                    ConfigSection.formatOrigin(each.getValue().origin())
-                        + ": "
-                        + each.getKey()
-                        + NOT_UTF_8)
-            .sorted()
-            .toList();
+    SortedSet<String> encodingErrors = new TreeSet<>();
+    findUnusableCharacters(config.root(), "", encodingErrors);
     if (!encodingErrors.isEmpty()) {
-      throw new SettingsException(encodingErrors);
+      throw new SettingsException(List.copyOf(encodingErrors));
     }
     return config;
+  }
+
+  private static void findUnusableCharacters(
+      ConfigObject section, String prefix, Set<String> errors) {
+    section.forEach(
+        (name, value) -> {
+          String key = prefix + ConfigUtil.joinPath(name);
+          String text = value instanceof ConfigObject ? name : name + value.unwrapped();
+          String where = ConfigSection.formatOrigin(value.origin()) + ": " + key;
+          if (text.indexOf('\0') >= 0) {
+            // The kernel accepts no NUL in a path, a name or a program's argument.
+            errors.add(where + " contains a NUL character; remove it");
+          } else if (text.indexOf(REPLACEMENT_CHARACTER) >= 0) {
+            errors.add(where + NOT_UTF_8);
+          } else if (value instanceof ConfigObject subsection) {
+            findUnusableCharacters(subsection, key + ".", errors);
+          }
+        });
+  }
+
+  /** Reports a path that the system's locale cannot encode, or an unusable name of an include. */
+  static SettingsException invalidPath(Path file, InvalidPathException e) {
+    String path = ConfigUtil.quoteString(e.getInput());
+    return new SettingsException(file + ": " + path + " is not a valid path: " + e.getReason(), e);
   }
 
   private static SettingsException toSettingsException(Path file, ConfigException e) {
@@ -126,11 +145,8 @@ public final class ConfigFileParser {
   }
 
   /**
-   * Decodes configuration files that Typesafe Config cannot read directly: UTF-16 files and files
-   * with CR line endings.
-   *
-   * <p>Returns the text with LF line endings if the file uses UTF-16 or CR line endings. Returns
-   * null for any other file.
+   * Decodes configuration files that Typesafe Config cannot read directly. Returns the text with LF
+   * line endings if the file uses UTF-16 or CR line endings. Returns null for any other file.
    */
   private static @Nullable String decodeIfUtf16OrCrDelimited(byte[] file) {
     Charset utf16 = detectUtf16(file);

@@ -24,6 +24,7 @@ import io.ssyncd.source.settings.SettingGroup;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -127,6 +128,8 @@ public final class SettingsFile {
     Settings settings;
     try {
       settings = reader.readSettings(ssyncd);
+    } catch (InvalidPathException e) {
+      throw ConfigFileParser.invalidPath(file, e);
     } catch (UncheckedIOException e) {
       throw new SettingsException(file + ": " + e.getMessage(), e);
     }

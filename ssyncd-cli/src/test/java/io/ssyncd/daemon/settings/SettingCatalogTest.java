@@ -14,6 +14,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that the declarations agree with the keys that the daemon reads. */
 class SettingCatalogTest {
@@ -62,6 +63,29 @@ class SettingCatalogTest {
     assertThatExceptionOfType(SettingsException.class)
         .isThrownBy(() -> SettingsFile.parse(text, "test"))
         .withMessageContaining("ssyncd." + path + " has type OBJECT");
+  }
+
+  @ParameterizedTest
+  @MethodSource("paths")
+  void nulCharacterIsAnErrorInEverySetting(String path) {
+    for (String value : List.of("\"/a\\u0000\"", "[\"/a\", \"\\u0000\"]", "{ \"\\u0000\" {} }")) {
+      String text = EVERY_SECTION + "ssyncd." + path + " = " + value;
+
+      assertThatExceptionOfType(SettingsException.class)
+          .isThrownBy(() -> SettingsFile.parse(text, "test"))
+          .withMessageContainingAll("ssyncd." + path, "contains a NUL character");
+    }
+  }
+
+  /** No locale can encode half a surrogate pair. */
+  @ParameterizedTest
+  @ValueSource(strings = {"hooks.any", "http.config-pattern", "recent.conntrack", "data-dir"})
+  void pathThatCannotBeEncodedIsAnError(String path) {
+    String text = EVERY_SECTION + "ssyncd." + path + " = \"/%s/\\ud800\"";
+
+    assertThatExceptionOfType(SettingsException.class)
+        .isThrownBy(() -> SettingsFile.parse(text, "test"))
+        .withMessageContaining("is not a valid path");
   }
 
   private static List<String> paths() {

@@ -78,4 +78,13 @@ class SettingsEncodingTest {
     Path bad = file("\ufeff" + TEXT.replace("node", "nodes"), StandardCharsets.UTF_16LE);
     assertThatThrownBy(() -> SettingsFile.read(bad)).hasMessageContaining(bad + ":3: ssyncd.nodes");
   }
+
+  @Test
+  void nulCharacterInAnIncludeIsAnError() throws Exception {
+    Path bad = file(TEXT.replace("members", "\\u0000"), StandardCharsets.UTF_16LE);
+
+    assertThatThrownBy(() -> SettingsFile.read(bad))
+        .isInstanceOf(SettingsException.class)
+        .hasMessageContaining("is not a valid path");
+  }
 }

@@ -144,6 +144,9 @@ public final class HttpSection {
       CONFIG_PATTERN.reject(
           http,
           "must be a path with %s in place of the farm's name and no other %, not " + pattern);
+    } else {
+      // Report an unusable path now, and not only when a farm is opened.
+      Path unused = http.path(CONFIG_PATTERN.key(), CONFIG_PATTERN.defaultValue());
     }
     Map<String, Path> configurations = new TreeMap<>();
     Map<String, PoundctlTool> tools = new TreeMap<>();
