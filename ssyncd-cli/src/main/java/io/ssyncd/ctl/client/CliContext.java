@@ -7,16 +7,20 @@ import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ProgressUpdate;
 import io.ssyncd.cli.response.RecordResponses.ListingResponse;
 import io.ssyncd.cli.response.ResponseJson;
-import io.ssyncd.ctl.terminal.ConfirmationPrompt;
 import io.ssyncd.ctl.terminal.Terminal;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The global options and streams of one {@code ssyncdctl} invocation. Commands use it to send
@@ -169,7 +173,7 @@ public final class CliContext {
    * if standard input is not a terminal.
    */
   public boolean confirm(String question, String messageIfDeclined) {
-    boolean confirmed = ConfirmationPrompt.confirm(question, err);
+    boolean confirmed = prompt(question);
     if (!confirmed) {
       err.println(messageIfDeclined);
     }
@@ -281,5 +285,30 @@ public final class CliContext {
     err.println(
         "ssyncdctl: "
             + text.lines().map(TerminalEscaper::escape).collect(Collectors.joining("\n")));
+  }
+
+  /**
+   * Prompts on standard error, because a program may read standard output, and returns whether the
+   * command should proceed. Returns true without a prompt if standard input is not a terminal.
+   *
+   * @param question the prompt, without the "[y/N]" suffix
+   */
+  private boolean prompt(String question) {
+    if (!Terminal.current().stdinIsTerminal()) {
+      return true;
+    }
+    err.print(TerminalEscaper.escape(question) + " [y/N] ");
+    err.flush();
+    String answer = readLine();
+    return answer != null && answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
+  }
+
+  private static @Nullable String readLine() {
+    try {
+      return new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))
+          .readLine();
+    } catch (IOException e) {
+      return null; // A failure to read the terminal counts as "no".
+    }
   }
 }

@@ -30,9 +30,9 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Brings this member to the cluster's version of a file set: fetches, stages and checks the files,
- * has {@link FileSetVersionActivator} move them into the live directory, and reloads the service.
- * It retries after a failure, and keeps a copy of the installed version for a rollback. Runs on the
- * file set's thread, unless a method says otherwise.
+ * moves them into the live directory, and reloads the service. It retries after a failure, and
+ * keeps a copy of the installed version for a rollback. Runs on the file set's thread, unless a
+ * method says otherwise.
  *
  * <p>A reload also loads the member's unpublished edits, so they are checked first. While a file is
  * open for writing, or the check fails on files that still change, the reload waits for up to 30 s.
@@ -666,11 +666,8 @@ final class FileSetVersionInstaller {
 
   /**
    * Switches the live directory to a prepared version, and decides whether the previous version's
-   * files must be saved as conflict copies. Runs on the file set's thread.
-   *
-   * <p>Replaces the live directory's files with those of a version that is already staged and
-   * checked. A concurrent call of {@link #interruptOnceInstallFinishes} blocks until the switch has
-   * finished.
+   * files must be saved as conflict copies. The version must already be staged and checked. A
+   * concurrent call of {@link #interruptOnceInstallFinishes} blocks until the switch has finished.
    */
   private void activate(FileSetVersion next, OverwriteCause cause) throws IOException {
     switchLock.lock();

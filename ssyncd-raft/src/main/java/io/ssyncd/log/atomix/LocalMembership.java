@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.ReplicatedLog;
@@ -16,9 +17,11 @@ import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,6 +41,11 @@ import org.slf4j.LoggerFactory;
 final class LocalMembership {
   private static final Logger log = LoggerFactory.getLogger(LocalMembership.class);
 
+  /** The request is empty. The response is {@code HOST:PORT}, or empty without a connection. */
+  private static final String ROUTE_SUBJECT = "ssyncd-route";
+
+  private static final Duration ROUTE_POLL_INTERVAL = Duration.ofSeconds(1);
+
   private final Membership membership;
   private final Transport transport;
   private final RaftPeerProber peers;
@@ -49,6 +57,7 @@ final class LocalMembership {
   private final IdentityMonitor identityMonitor;
   final MemberChangeClient changeClient;
   private volatile @Nullable String rejectedBy;
+  private volatile boolean ownAddressCommitted;
 
   /**
    * @param rejectedBy the result of {@link #readRejection}
@@ -266,5 +275,99 @@ final class LocalMembership {
 
   private boolean hasJoined() {
     return raftServer.clusterJoiner().hasJoined();
+  }
+
+  /**
+   * Commits this member's configured address to the member list after the member has moved. It asks
+   * the other members over which route they reach it. It proposes the change if one of them uses
+   * the configured address and none uses the committed one.
+   *
+   * <p>The list cannot flap, because a member proposes only its own address, and stops for good
+   * once the list has matched its configuration. It therefore does not undo a later {@code member
+   * add}.
+   *
+   * <p>Runs on the member's probe thread until that thread is shut down.
+   */
+  void startUpdatingOwnAddress() {
+    transport.registerHandler(
+        ROUTE_SUBJECT,
+        (from, request) ->
+            CompletableFuture.completedFuture(
+                transport.routeInUse(from).orElse("").getBytes(StandardCharsets.UTF_8)));
+    membership.addChangeListener(this::finishIfListMatches);
+    finishIfListMatches(membership.memberList());
+    if (!PairModeJoinHandler.isWildcardAddress(config.self())) {
+      scheduleRoutePoll();
+    }
+  }
+
+  private void finishIfListMatches(MemberList list) {
+    MemberAddress committed = list.members().get(config.member());
+    if (list.index() > 0 && committed != null && committed.text().equals(config.self().text())) {
+      ownAddressCommitted = true;
+    }
+  }
+
+  private void scheduleRoutePoll() {
+    if (!ownAddressCommitted && !member.probeThread.isShutdown()) {
+      var unused =
+          member.probeThread.schedule(
+              this::pollRoutes, ROUTE_POLL_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
+    }
+  }
+
+  private void pollRoutes() {
+    MemberList list = membership.memberList();
+    MemberAddress committed = list.members().get(config.member());
+    if (ownAddressCommitted
+        || list.index() == 0
+        || committed == null
+        || !member.status().quorum()) {
+      scheduleRoutePoll();
+      return;
+    }
+    List<CompletableFuture<String>> routes =
+        list.members().keySet().stream()
+            .filter(name -> !name.equals(config.member()))
+            .map(this::askForRoute)
+            .toList();
+    var unused =
+        CompletableFuture.allOf(routes.toArray(CompletableFuture<?>[]::new))
+            .thenApply(done -> routes.stream().map(CompletableFuture::join).toList())
+            .thenCompose(routesInUse -> proposeIfMoved(committed, routesInUse))
+            .whenComplete(
+                (done, error) -> {
+                  if (error != null) {
+                    log.info("The address change failed and will be retried: {}", error.toString());
+                  }
+                  scheduleRoutePoll();
+                });
+  }
+
+  private CompletableFuture<String> askForRoute(String peer) {
+    return transport
+        .sendRequest(peer, ROUTE_SUBJECT, new byte[0], ROUTE_POLL_INTERVAL)
+        .thenApply(response -> new String(response, StandardCharsets.UTF_8))
+        .exceptionally(
+            error -> {
+              log.debug("{} is unreachable, or too old to report its route.", peer, error);
+              return "";
+            });
+  }
+
+  private CompletableFuture<Void> proposeIfMoved(MemberAddress committed, List<String> routes) {
+    MemberAddress moved =
+        new MemberAddress(config.self().host(), config.self().port(), committed.witness());
+    boolean confirmed = routes.isEmpty() || routes.contains(moved.text());
+    if (ownAddressCommitted || !confirmed || routes.contains(committed.text())) {
+      return CompletableFuture.completedFuture(null);
+    }
+    log.info(
+        "{} has moved from {} to {}, and is updating the cluster's member list.",
+        config.member(),
+        committed.text(),
+        moved.text());
+    return changeMembership(
+        new MemberListChange.AddOrUpdateMember(config.member(), moved), /* force= */ true);
   }
 }

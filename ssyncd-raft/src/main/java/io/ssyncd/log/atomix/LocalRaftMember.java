@@ -182,7 +182,7 @@ final class LocalRaftMember {
       transport.enableJoinRequests(
           new PairModeJoinHandler(config, membership, cluster::changeMembershipWithoutForce));
     }
-    new OwnAddressUpdater(config, this, transport, membership).start();
+    cluster.startUpdatingOwnAddress();
   }
 
   /**

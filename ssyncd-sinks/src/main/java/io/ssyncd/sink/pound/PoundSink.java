@@ -1,10 +1,12 @@
 package io.ssyncd.sink.pound;
 
 import io.ssyncd.node.FencedException;
+import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -46,7 +48,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A follower's background write compares only the changed sessions and usually needs no dump;
  * see {@link PoundSessionCache}. A newly elected leader does the same, and verifies its write in
- * the background; see {@link RestoredSessionVerifier}.
+ * the background; see {@link #verifyWrittenSessionsAsync}.
  *
  * <p>A session is sent only if the configuration that Pound loaded has its service and backend,
  * because an invalid service index crashes Pound. The session socket cannot delete sessions, so
@@ -78,6 +80,12 @@ public final class PoundSink implements SessionSink {
    */
   private static final int MAX_STANDBY_SYNC_REFRESHES = 100;
 
+  /**
+   * How long the warning about missing sessions stays in the status. The log keeps a permanent
+   * record.
+   */
+  private static final Duration MISSING_WARNING_DURATION = Duration.ofMinutes(10);
+
   private final PoundLink link;
   private final Feed feed;
   private final Scope scope;
@@ -89,7 +97,6 @@ public final class PoundSink implements SessionSink {
   private final PoundSessionCache poundSessions;
   private final PoundSessionSender writer;
   private final ProvisionalPoundSessions provisional;
-  private final RestoredSessionVerifier promotionReadBack;
   private volatile Consumer<List<Mutation>> changeListener = mutations -> {};
   private final ReentrantLock writeLock = new ReentrantLock();
   private final PoundSessionDumpScheduler catchUp;
@@ -99,6 +106,8 @@ public final class PoundSink implements SessionSink {
    * comparison.
    */
   private long extraSessionCount;
+
+  private volatile @Nullable MissingSessionsWarning missingSessions;
 
   /**
    * Creates a writer of replicated sessions that uses the given connection to Pound.
@@ -131,7 +140,6 @@ public final class PoundSink implements SessionSink {
     this.changed = new DirtySessionKeys(link.config().farm());
     this.lost = new LostPoundSessionTracker(link, changed);
     this.poundSessions = new PoundSessionCache(link);
-    this.promotionReadBack = new RestoredSessionVerifier(link, feed, this::applySessionDump);
     this.writer = new PoundSessionSender(feed, poundSessions, link.timestampConverter(), control);
     this.provisional = new ProvisionalPoundSessions(link, tool);
     this.catchUp = new PoundSessionDumpScheduler(link, writeLock);
@@ -360,7 +368,7 @@ public final class PoundSink implements SessionSink {
       tally.applied(wanted.size());
       Dump last = pound.lastDump();
       if (!wanted.isEmpty() || !pound.isTelling() || last == null || !isSessionDumpFresh(last)) {
-        promotionReadBack.verifyWrittenSessionsAsync(pound, wanted);
+        verifyWrittenSessionsAsync(pound, wanted);
       }
     } else if (order.allowsConcurrentClientTraffic()) {
       tally.applied(wanted.size());
@@ -532,7 +540,7 @@ public final class PoundSink implements SessionSink {
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>(link.farm().warnings());
     tool.flatMap(PoundctlSessionLister::warning).ifPresent(all::add);
-    promotionReadBack.warning().ifPresent(all::add);
+    missingSessionsWarning().ifPresent(all::add);
     control.flatMap(PoundControl::warning).ifPresent(all::add);
     maintenance.flatMap(MaintenanceLink::warning).ifPresent(all::add);
     return all;
@@ -567,5 +575,89 @@ public final class PoundSink implements SessionSink {
 
   SessionRecord correctIfProvisional(HttpSession session, TableView table) {
     return provisional.correct(session, table);
+  }
+
+  private record MissingSessionsWarning(Warning warning, long raisedAtNanos) {}
+
+  /**
+   * Verifies in the background that Pound holds the sessions that a newly elected leader wrote to
+   * it, so that clients do not wait for the check. The check uses a dump (a full listing) of
+   * Pound's sessions. That dump also confirms that Pound sends session events, and reveals the
+   * sessions that clients changed during the write.
+   *
+   * <p>A missing session raises a warning. The session is not rewritten before the next write,
+   * because Pound may already be serving clients. A dump omits a few sessions if clients create
+   * others meanwhile, so that many may be absent without a warning.
+   */
+  private void verifyWrittenSessionsAsync(PoundConnection pound, List<HttpSession> written)
+      throws IOException, InterruptedException {
+    missingSessions = null;
+    var unused =
+        pound
+            .request()
+            .thenAccept(
+                after -> {
+                  // Skip the verification if Pound sends no session events, because its dump then
+                  // lists no sessions. The connection to Pound raises a separate warning for this
+                  // fault.
+                  if (after.liveness() != Dump.Liveness.DEAF) {
+                    link.later(
+                        () -> {
+                          applySessionDump(after);
+                          warnIfSessionsMissing(written, after);
+                        });
+                  }
+                });
+  }
+
+  private void warnIfSessionsMissing(List<HttpSession> written, Dump dumpAfterWrite) {
+    long now = link.config().clock().clusterTimeMillis();
+    PoundFarm farm = link.farm().running();
+    List<HttpSession> unconfirmed =
+        written.stream()
+            .filter(
+                session ->
+                    !PoundSessionCache.isWriteConfirmedBySessionDump(
+                        session, link.mirror(), dumpAfterWrite))
+            .filter(session -> farm == null || farm.refusal(session, now) != Reason.EXPIRED)
+            .toList();
+    int count = unconfirmed.size();
+    if (count == 0) {
+      return;
+    }
+    if (count <= link.maxSessionsOmittedFrom(dumpAfterWrite)
+        && unconfirmed.stream()
+            .allMatch(session -> link.mirror().get(session.key(), dumpAfterWrite) == null)) {
+      log.info(
+          "{}: {} of {} restored sessions could not be read back, because Pound's dump omits some"
+              + " sessions while clients create new ones.",
+          feed,
+          count,
+          written.size());
+    } else {
+      String text =
+          feed
+              + ": this member wrote "
+              + written.size()
+              + " sessions to Pound when it became leader, but "
+              + count
+              + " of them were missing or on another backend when it read them back.";
+      log.warn(text);
+      missingSessions =
+          new MissingSessionsWarning(
+              RecordWarning.SINK_PARTIAL.createWarning(text), System.nanoTime());
+    }
+  }
+
+  /**
+   * Returns the warning about sessions that were missing after the last promotion, unless it has
+   * timed out.
+   */
+  private Optional<Warning> missingSessionsWarning() {
+    MissingSessionsWarning last = missingSessions;
+    return last == null
+            || System.nanoTime() - last.raisedAtNanos() > MISSING_WARNING_DURATION.toNanos()
+        ? Optional.empty()
+        : Optional.of(last.warning());
   }
 }

@@ -415,10 +415,8 @@ final class RecentWriteExecutor {
   }
 
   /**
-   * Fills the report of a dry run with examples of what a real write to an xt_recent table would
-   * do.
-   *
-   * <p>Reports the rows that the plan would write, remove and keep.
+   * Fills the report of a dry run with examples of the rows that the plan would write, remove and
+   * keep.
    *
    * @param clockReference converts jiffies to wall-clock time; null if the jiffies counter is
    *     unreadable

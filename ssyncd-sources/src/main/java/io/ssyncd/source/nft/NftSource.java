@@ -241,9 +241,7 @@ public final class NftSource implements SessionSource {
   /**
    * Checks whether the nftables maps are readable. The status output uses the result while this
    * member is not scanning the maps for changes to replicate. The result is cached, and is
-   * refreshed on a background thread when it is old.
-   *
-   * <p>Returns the cached result, and starts a background probe if the result is old. Never blocks.
+   * refreshed on a background thread when it is old. Never blocks.
    */
   private boolean isAvailable() {
     if (System.nanoTime() - probeDueAt >= 0 && probing.compareAndSet(false, true)) {

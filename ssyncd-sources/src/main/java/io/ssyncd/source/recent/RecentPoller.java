@@ -3,6 +3,7 @@ package io.ssyncd.source.recent;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.polled.PollSchedule;
 import io.ssyncd.source.polled.ProcessorTime;
@@ -11,8 +12,10 @@ import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.polled.WriteBack;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Semaphore;
@@ -29,13 +32,17 @@ final class RecentPoller implements Runnable {
   private static final Logger log = LoggerFactory.getLogger(RecentPoller.class);
   private static final long MISSING_CHECK_NANOS = TimeUnit.SECONDS.toNanos(5);
 
+  /** Extra time before an expired entry is deleted, because the members' clocks differ slightly. */
+  static final Duration EXPIRY_GRACE = Duration.ofSeconds(10);
+
+  private static final long EXPIRY_INTERVAL_NANOS = Duration.ofSeconds(1).toNanos();
+
   private final KernelTables tables;
   private final SourceHealth health;
   private final WriteBack writeBack;
   private final MissingConntrackEventsCheck conntrackCheck;
   private final Reporter reporter;
   private final PollSchedule schedule;
-  private final ExpiredRecentEntryDeleter expiry;
   private final Semaphore wake = new Semaphore(0);
 
   /** The tables that this poller has scanned at least once. */
@@ -74,7 +81,12 @@ final class RecentPoller implements Runnable {
   private boolean tableListStale = true;
   private long listedAt;
   private long missingCheckedAt;
+
+  /** Whether a table has appeared, to which the replicated entries must be written. */
   private boolean restoreNeeded;
+
+  private boolean hasCheckedExpiry;
+  private long expiryCheckedNanos;
 
   RecentPoller(
       KernelTables tables,
@@ -88,7 +100,6 @@ final class RecentPoller implements Runnable {
     this.conntrackCheck = conntrackCheck;
     this.reporter = new Reporter(intake, health);
     this.schedule = new PollSchedule(tables.config().interval());
-    this.expiry = new ExpiredRecentEntryDeleter(tables, reporter);
   }
 
   /**
@@ -159,7 +170,7 @@ final class RecentPoller implements Runnable {
       return 0;
     }
     long most = Math.min(LONGEST_PAUSE_NANOS, tables.config().interval().toNanos());
-    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(existingTables(), now, most));
+    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(present, now, most));
   }
 
   /**
@@ -170,7 +181,7 @@ final class RecentPoller implements Runnable {
     try {
       if (resyncWanted) {
         resyncWanted = false;
-        tablesToResync.addAll(existingTables());
+        tablesToResync.addAll(present);
         reporter.resume();
       }
       if (!reporter.isDropped()) {
@@ -193,15 +204,15 @@ final class RecentPoller implements Runnable {
   private void pollTablesThatAreDueForScan() throws InterruptedException {
     hasPolled = true;
     if (refreshTableListIfDue(System.nanoTime())) {
-      scannedTables.retainAll(existingTables());
-      tablesToResync.retainAll(existingTables());
-      schedule.retain(existingTables());
-      health.retain(KernelWarning.TABLE_UNREADABLE.code(), existingTables());
-      health.retain(KernelWarning.TABLE_SLOW.code(), existingTables());
-      health.retain(KernelWarning.TABLE_HITS.code(), existingTables());
+      scannedTables.retainAll(present);
+      tablesToResync.retainAll(present);
+      schedule.retain(present);
+      health.retain(KernelWarning.TABLE_UNREADABLE.code(), present);
+      health.retain(KernelWarning.TABLE_SLOW.code(), present);
+      health.retain(KernelWarning.TABLE_HITS.code(), present);
     }
     boolean unused = consumeEarlyScanRequest();
-    for (String name : List.copyOf(existingTables())) {
+    for (String name : List.copyOf(present)) {
       if (isTableScanDue(name)) {
         lastNestedScanNanos = System.nanoTime();
         scanTable(tables.table(name), () -> interleaveSmallTableScans(name));
@@ -215,10 +226,11 @@ final class RecentPoller implements Runnable {
     newClients = 0;
     latestScanStats = schedule.pace();
     if (!reporter.isStandby()) {
-      expiry.deleteExpiredEntriesIfDue(scannedTables, System.nanoTime());
+      deleteExpiredEntriesIfDue(scannedTables, System.nanoTime());
     }
     reporter.confirm();
-    writeBackWanted |= getAndClearNewTableFlag();
+    writeBackWanted |= restoreNeeded;
+    restoreNeeded = false;
     if (writeBackWanted && writeBack.request(System.nanoTime())) {
       writeBackWanted = false;
       reporter.replaced();
@@ -251,7 +263,7 @@ final class RecentPoller implements Runnable {
     lastNestedScanNanos = now;
     earlyScanRequestedDuringScan |= consumeEarlyScanRequest();
     long begin = ProcessorTime.nanos();
-    for (String name : existingTables()) {
+    for (String name : present) {
       if (!name.equals(currentTable) && schedule.isCheap(name) && isTableScanDue(name)) {
         try {
           scanTable(tables.table(name), () -> {});
@@ -287,7 +299,7 @@ final class RecentPoller implements Runnable {
       if (table.wasRemovedFromKernelSinceOpened()) {
         // The kernel destroyed the table during the scan. Discard the result, because it may mix
         // rows of the destroyed table and of a new table with the same name.
-        markTableListStale();
+        tableListStale = true;
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -296,13 +308,13 @@ final class RecentPoller implements Runnable {
       health.pause(name, schedule.pauseNanos(name));
       reading.updateHitCountLimitWarning(health);
     } catch (NoSuchFileException e) {
-      markTableListStale();
+      tableListStale = true;
       schedule.skip(name, System.nanoTime());
     } catch (IOException e) {
       if (table.wasRemovedFromKernelSinceOpened()) {
         // The read failed because the kernel destroyed the table, so reschedule the scan without a
         // warning.
-        markTableListStale();
+        tableListStale = true;
         schedule.busy(name, System.nanoTime());
         return;
       }
@@ -376,26 +388,13 @@ final class RecentPoller implements Runnable {
     }
   }
 
-  /** Returns the sorted names of the tables that existed at the last listing. */
-  private Set<String> existingTables() {
-    return present;
-  }
-
-  /**
-   * Forces the next {@link #refreshTableListIfDue} to list the xt_recent directory again. Called
-   * when a table's file was not found.
-   */
-  private void markTableListStale() {
-    tableListStale = true;
-  }
-
   /**
    * Tracks which xt_recent tables exist on this host, and warns about missing ones. The kernel
    * destroys a table when its last iptables rule is removed, but the table's entries stay in the
    * replicated state.
    *
-   * <p>Lists the xt_recent tables again if the scan interval has passed or {@link
-   * #markTableListStale} was called. Returns whether the set of tables changed.
+   * <p>Lists the xt_recent tables again if the scan interval has passed or the list is stale.
+   * Returns whether the set of tables changed.
    */
   private boolean refreshTableListIfDue(long now) {
     if (!tableListStale && now - listedAt < tables.config().interval().toNanos()) {
@@ -415,16 +414,6 @@ final class RecentPoller implements Runnable {
       warnAboutMissingTables();
     }
     return changed;
-  }
-
-  /**
-   * Returns whether a new xt_recent table has appeared since the previous call, so that the
-   * replicated entries must be written to it. Resets the flag.
-   */
-  private boolean getAndClearNewTableFlag() {
-    boolean appeared = restoreNeeded;
-    restoreNeeded = false;
-    return appeared;
   }
 
   private List<String> listTables() {
@@ -522,5 +511,51 @@ final class RecentPoller implements Runnable {
                         + " entries stay in the replicated state.");
               }
             });
+  }
+
+  /**
+   * Deletes an expired xt_recent entry from the replicated state once the local kernel table no
+   * longer holds it. The kernel lacks such an entry in two cases: ssyncd removed the row when the
+   * entry expired, or the entry was too old to be written at all.
+   *
+   * <p>Only existing tables with a configured entry lifetime are checked, at most once per second.
+   */
+  private void deleteExpiredEntriesIfDue(Set<String> tableNames, long nowNanos) {
+    if (hasCheckedExpiry && nowNanos - expiryCheckedNanos < EXPIRY_INTERVAL_NANOS) {
+      return;
+    }
+    hasCheckedExpiry = true;
+    expiryCheckedNanos = nowNanos;
+    for (String name : tableNames) {
+      Optional<Duration> persistence = tables.policy(name).persistence();
+      if (persistence.isPresent()) {
+        deleteExpiredEntriesAbsentFromKernel(tables.table(name), persistence.get());
+      }
+    }
+  }
+
+  private void deleteExpiredEntriesAbsentFromKernel(KernelTable table, Duration entryLifetime) {
+    if (!table.lock().tryLock()) {
+      // Another thread is writing the table, so its expired entries are left for the next run.
+      return;
+    }
+    try {
+      long until = tables.overUntil(entryLifetime.plus(EXPIRY_GRACE));
+      reporter
+          .table()
+          .visitExpiryCandidates(
+              Scope.table(table.name()),
+              until,
+              template -> 0,
+              record -> {
+                boolean gone =
+                    record instanceof RecentEntry entry
+                        && entry.lastSeenMs() <= until
+                        && table.known(RecentAddress.of(entry.key().address())) == null;
+                return !gone || reporter.delete(record.key());
+              });
+    } finally {
+      table.lock().unlock();
+    }
   }
 }

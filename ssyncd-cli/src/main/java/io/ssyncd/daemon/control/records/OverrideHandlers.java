@@ -33,8 +33,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Handles {@code overrides-list} and {@code overrides-reset}. Both select overrides by the request
- * fields {@code targets} and {@code key}. The key is never logged.
+ * Handles the requests about overrides. {@code overrides-list} and {@code overrides-reset} select
+ * overrides by the request fields {@code targets} and {@code key}. The key is never logged.
  */
 public final class OverrideHandlers {
   private final SyncNode node;

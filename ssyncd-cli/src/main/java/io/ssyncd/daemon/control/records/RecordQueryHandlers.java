@@ -27,7 +27,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * Handles {@code show} and {@code count}, which read this member's copy of the replicated state.
+ * Handles {@code show}, {@code count} and {@code watch}, which read this member's copy of the
+ * replicated state.
  */
 public final class RecordQueryHandlers {
   private static final JsonNodeFactory JSON = JsonNodeFactory.instance;

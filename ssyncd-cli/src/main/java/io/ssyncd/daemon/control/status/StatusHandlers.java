@@ -62,20 +62,13 @@ public final class StatusHandlers {
 
   public Map<String, ControlHandler> handlersByName() {
     return Map.of(
-        "status",
-        this::handleStatus,
-        "mode",
-        (request, reply) -> replyWithLegacyRoleName(reply),
-        "members",
-        (request, reply) -> handleMembers(reply),
-        "ping",
-        (request, reply) -> handlePing(reply),
-        "top",
-        (request, reply) -> handleTop(reply),
-        "digest",
-        this::handleDigest,
-        "diff",
-        this::handleDiff);
+        "status", this::handleStatus,
+        "mode", (request, reply) -> replyWithLegacyRoleName(reply),
+        "members", (request, reply) -> handleMembers(reply),
+        "ping", (request, reply) -> handlePing(reply),
+        "top", (request, reply) -> handleTop(reply),
+        "digest", this::handleDigest,
+        "diff", this::handleDiff);
   }
 
   private void handleStatus(ObjectNode request, ControlResponse reply)

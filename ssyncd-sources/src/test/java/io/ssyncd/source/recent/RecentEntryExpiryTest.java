@@ -22,7 +22,7 @@ import org.junit.jupiter.api.Test;
  */
 @Tag("xt-recent")
 @Tag("short")
-class ExpiredRecentEntryDeleterTest {
+class RecentEntryExpiryTest {
   private static final Duration MINUTE = Duration.ofMinutes(1);
   private static final RecentAddress A = ParsedRecentRows.v4(10, 0, 0, 1);
   private static final RecentAddress B = ParsedRecentRows.v4(10, 0, 0, 2);
@@ -75,12 +75,12 @@ class ExpiredRecentEntryDeleterTest {
 
   @Test
   void deletesExpiredEntryOnlyAfterKernelDropsIt() {
-    replicate("T", A, MINUTE.plus(ExpiredRecentEntryDeleter.GRACE));
-    replicate("T", B, MINUTE.plus(ExpiredRecentEntryDeleter.GRACE));
+    replicate("T", A, MINUTE.plus(RecentPoller.EXPIRY_GRACE));
+    replicate("T", B, MINUTE.plus(RecentPoller.EXPIRY_GRACE));
     replicate("T", C, MINUTE.minusSeconds(30));
     replicate("unknown", A, MINUTE.multipliedBy(9));
     replicate("missing", A, MINUTE.multipliedBy(9));
-    files.set("T", row(B, MINUTE.plus(ExpiredRecentEntryDeleter.GRACE).plusSeconds(1)));
+    files.set("T", row(B, MINUTE.plus(RecentPoller.EXPIRY_GRACE).plusSeconds(1)));
     files.set("unknown");
     source.start(intake);
 
@@ -88,7 +88,7 @@ class ExpiredRecentEntryDeleterTest {
     assertThat(isReplicated("T", B)).as("the kernel holds it").isTrue();
     assertThat(isReplicated("T", C)).as("its time is not over").isTrue();
 
-    laterMs = MINUTE.plus(ExpiredRecentEntryDeleter.GRACE).toMillis();
+    laterMs = MINUTE.plus(RecentPoller.EXPIRY_GRACE).toMillis();
     await().until(() -> !isReplicated("T", C));
     assertThat(intake.acceptedMutations()).hasSize(2);
     assertThat(isReplicated("unknown", A)).as("no policy").isTrue();
@@ -122,7 +122,7 @@ class ExpiredRecentEntryDeleterTest {
   void restoresOnlyUnexpiredEntriesWhenKernelTableIsRecreated() {
     files.set(
         "T",
-        row(A, MINUTE.plus(ExpiredRecentEntryDeleter.GRACE).plusSeconds(1)),
+        row(A, MINUTE.plus(RecentPoller.EXPIRY_GRACE).plusSeconds(1)),
         row(B, Duration.ofSeconds(5)));
     source.start(intake);
     await().until(() -> isReplicated("T", A) && isReplicated("T", B));
