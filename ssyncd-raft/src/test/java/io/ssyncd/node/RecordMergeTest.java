@@ -4,6 +4,7 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -191,6 +192,37 @@ class RecordMergeTest {
 
     cluster.farmEndpoint("b").putRecord(session("late", before));
     cluster.awaitSessionCountOnAll(2);
+  }
+
+  @Test
+  void forwardsSessionFromAPauseDuringWhichTheVipLeft() throws Exception {
+    startWithVipOnB();
+    SimulatedRuntime daemon = (SimulatedRuntime) cluster.runtimes.get("b");
+    daemon.pause();
+    time.runFor(Duration.ofSeconds(1));
+    long usedMs = time.runtime().currentTimeMillis();
+    cluster.addresses.get("b").clear();
+    time.runFor(Duration.ofSeconds(5));
+    daemon.resume();
+    time.awaitThat(() -> cluster.node("b").status().address().vip().equals("elsewhere"));
+
+    cluster.farmEndpoint("b").putRecord(session("k", usedMs));
+
+    cluster.awaitSessionCountOnAll(1);
+  }
+
+  @Test
+  void leaderComparesItsSessionsOnlyAfterAForwardedOneChangedItsBackend() throws Exception {
+    startLedByA();
+    cluster.farmEndpoint("b").putRecord(onBackend("k", 0, 5));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.farmEndpoint("b").putRecord(onBackend("k", 0, 6));
+    time.runFor(TestCluster.SETTLE_TIME);
+    assertThat(cluster.farmEndpoint("a").count("resync")).isZero();
+
+    cluster.farmEndpoint("b").putRecord(onBackend("k", 1, 7));
+
+    time.awaitThat(() -> cluster.farmEndpoint("a").count("resync") == 1);
   }
 
   /** NAT rules keep serving clients whose ARP cache still points to the former VIP holder. */

@@ -109,6 +109,7 @@ public final class TestCluster implements AutoCloseable {
   boolean usesTrackFile = true;
   Duration vipPollInterval;
   Duration transferPause;
+  final Map<String, MemberRuntime> runtimes = new HashMap<>();
   Duration probeInterval;
   long maxRecordBytes = NodeTuning.MAX_RECORD_BYTES;
   boolean follow;
@@ -230,6 +231,7 @@ public final class TestCluster implements AutoCloseable {
 
   public SyncNode start(String name) throws LogRefusedException {
     MemberRuntime runtime = newRuntime(name);
+    runtimes.put(name, runtime);
     LoopbackLog own = log.log(runtime, name);
     SyncNode node =
         new SyncNode(

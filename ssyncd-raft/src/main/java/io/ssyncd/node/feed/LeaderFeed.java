@@ -1,6 +1,8 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.base.LeaderTerm;
@@ -13,6 +15,8 @@ import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
@@ -44,6 +48,9 @@ public final class LeaderFeed {
 
   private static final Duration MAX_RESTART_DELAY = Duration.ofSeconds(10);
 
+  /** Lets one resync cover all the sessions that a member forwards after a partition. */
+  private static final Duration RESYNC_DELAY = Duration.ofSeconds(2);
+
   private final MemberRuntime runtime;
   private final LocalFeed local;
   private final LeaderTerm leaderTerm;
@@ -58,6 +65,7 @@ public final class LeaderFeed {
   private final ForwardedRecordWriter merged;
 
   private final Backoff restartBackoff;
+  private final DeadlineTimer delayedResync;
 
   private PromotionPhase phase = PromotionPhase.WAITING;
   private boolean writeAttempted;
@@ -119,6 +127,7 @@ public final class LeaderFeed {
     this.leaderTerm = leaderTerm;
     this.ingest = ingest;
     this.loop = loop;
+    this.delayedResync = loop.newTimer(this::resync);
     this.tuning = tuning;
     this.localTimeTable = rebase.replicatedStateInLocalTime();
     this.onPhaseChange = onPhaseChange;
@@ -344,6 +353,18 @@ public final class LeaderFeed {
   void resync() {
     if (phase == PromotionPhase.INGESTING) {
       local.resync();
+    }
+  }
+
+  /**
+   * Handles forwarded records that replaced the backends of replicated sessions. Not every use is
+   * replicated, so the local session may be newer still. It is then not overwritten, and must be
+   * replicated again. HAProxy's sink does that itself, because its resync reads all tables.
+   */
+  void onSessionsMoved(List<SessionRecord> moves) {
+    if (feed().kind() != Kind.HAPROXY
+        && Lists.any(moves, each -> feed().covers(each.key().scope()))) {
+      delayedResync.runWithin(RESYNC_DELAY);
     }
   }
 

@@ -187,6 +187,7 @@ public final class LeaderFeeds {
     if (full) {
       return CompletableFuture.completedFuture(false);
     }
+    List<SessionRecord> moves = merges.filterMoves(records);
     return merges
         .merge(records)
         .thenApplyAsync(
@@ -199,6 +200,7 @@ public final class LeaderFeeds {
                     .filter(feed -> order.contains(feed.feed().kind()))
                     .forEach(feed -> feed.forwardedRecordWriter().queueForwardedRecords(toWrite));
               }
+              feeds.values().forEach(feed -> feed.onSessionsMoved(moves));
               return committed;
             },
             loop);

@@ -1,5 +1,6 @@
 package io.ssyncd.node.ingest;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
@@ -70,6 +71,16 @@ public final class ForwardedRecordMerger {
   private @Nullable SessionRecord findReplicatedVersion(SessionRecord record) {
     SessionRecord held = localTimeTable.get(record.key());
     return held != null ? held : aliases.other(record.key(), localTimeTable);
+  }
+
+  /** Returns the records that would give a replicated session another backend. */
+  public List<SessionRecord> filterMoves(List<SessionRecord> records) {
+    return Lists.filter(
+        records,
+        record -> {
+          SessionRecord held = findReplicatedVersion(record);
+          return held != null && !record.sameTarget(held);
+        });
   }
 
   /** Returns the records whose keys are replicated, or an empty list if the term has ended. */

@@ -70,7 +70,13 @@ public final class RecordMergeCoordinator implements TableListener {
 
   private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
-  private volatile @Nullable Long vipSeenNanos;
+  private volatile boolean heldVipAtLastTick;
+
+  /**
+   * When a tick first found the VIP gone. The last tick with the VIP would be too early, because
+   * the proxy keeps serving while the daemon is paused.
+   */
+  private volatile @Nullable Long vipLeftNanos;
 
   /**
    * Whether another forwarding attempt is already scheduled. Accessed only on the ingest thread.
@@ -135,9 +141,11 @@ public final class RecordMergeCoordinator implements TableListener {
    * several times a second, and when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
-    if (cluster.mayHoldVip()) {
-      vipSeenNanos = runtime.nanoTime();
+    boolean holdsVip = cluster.mayHoldVip();
+    if (heldVipAtLastTick && !holdsVip) {
+      vipLeftNanos = runtime.nanoTime();
     }
+    heldVipAtLastTick = holdsVip;
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
         local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
@@ -171,11 +179,11 @@ public final class RecordMergeCoordinator implements TableListener {
   }
 
   private Duration timeSinceThisHostHeldVip() {
-    if (cluster.mayHoldVip()) {
+    if (cluster.mayHoldVip() || heldVipAtLastTick) {
       return Duration.ZERO;
     }
-    Long seen = vipSeenNanos;
-    return seen == null ? NEVER : Duration.ofNanos(runtime.nanoTime() - seen);
+    Long left = vipLeftNanos;
+    return left == null ? NEVER : Duration.ofNanos(runtime.nanoTime() - left);
   }
 
   private void onForwardingRetryTimerExpired() {

@@ -64,7 +64,7 @@ final class GuardModel {
       silentSince = host.holdsVip ? 0 : vipResponds() ? NEVER : Math.min(silentSince, now);
     }
     hasRun = true;
-    if (maintenanceFile.exists()) {
+    if (host.node != null ? host.node.isOutOfService() : maintenanceFile.exists()) {
       publish(TrackFile.FORCE_FAULT);
     } else if (!daemonWorks) {
       downUntil = now;

@@ -160,8 +160,11 @@ public final class History {
                   .plus(
                       between(
                           Duration.ofMillis(-500), Duration.ofSeconds(number % 8 == 1 ? 15 : 3)));
+      // A quarter of the clients leave early, and another quarter send only one request.
       Duration departure =
-          number % 4 == 0 ? arrival.plus(between(FIRST_FAULT, LAST_FAULT)) : LENGTH;
+          number % 4 == 0
+              ? arrival.plus(between(FIRST_FAULT, LAST_FAULT))
+              : number % 4 == 1 ? arrival.plusMillis(1) : LENGTH;
       Duration interval = between(Duration.ofSeconds(1), Duration.ofSeconds(20));
       simulator.after(arrival, () -> visit(client, interval, departure));
     }

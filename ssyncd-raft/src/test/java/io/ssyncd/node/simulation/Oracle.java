@@ -1,6 +1,10 @@
 package io.ssyncd.node.simulation;
 
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.warning.WarningCatalogue;
@@ -25,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>The replicated state names only a server that the client was given. A restarted proxy does
  *       not change it.
  *   <li>A client with a committed session gets its server, unless an {@link Exemption} applies.
+ *   <li>A new session is replicated if its proxy and its daemon keep running.
  *   <li>With the strict gate, a new leader takes the VIP only with all committed sessions.
  *   <li>Exit code 0 means that no fault has lasted, and that every proxy has the sessions.
  *   <li>After the last fault, the proxies converge, the VIP settles on the leader, and the exit
@@ -66,6 +71,11 @@ final class Oracle {
 
     @Nullable Integer lastServer;
     long lastRequestNanos;
+
+    /** The host that served the last request, and its daemon if that had started. */
+    @Nullable Host lastHost;
+
+    @Nullable SyncNode lastDaemon;
     boolean purgeRequested;
     boolean purged;
   }
@@ -98,6 +108,7 @@ final class Oracle {
   private long agreedUntil = -NEVER;
 
   private final int[] trackValues;
+  private long lastPurgeNanos = -NEVER;
 
   Oracle(Site site) {
     this.site = site;
@@ -134,7 +145,9 @@ final class Oracle {
       }
       // A daemon that resumes needs time to notice that its proxy has died meanwhile.
       boolean resumed = now - lastInactive[i] < DETECTION_NANOS / 4;
-      if (host.isDaemonActive() && (host.witness || host.proxyRuns || resumed) && !site.partitioned) {
+      if (host.isDaemonActive()
+          && (host.witness || host.proxyRuns || resumed)
+          && !site.partitioned) {
         lastWorked[i] = now;
       }
       if (now - workingSince[i] >= CATCH_UP_NANOS) {
@@ -155,7 +168,11 @@ final class Oracle {
     if (entry.bytes() == null) {
       return;
     }
+
     var unused = committed.apply(index, entry.atMs(), entry.bytes());
+    if (isOperatorCommand(entry.bytes())) {
+      lastPurgeNanos = site.nanos();
+    }
     afterCommit.run();
     for (int number = 0; number < clients.size(); number++) {
       Client client = clients.get(number);
@@ -168,6 +185,14 @@ final class Oracle {
         client.committedNanos = site.nanos();
         client.committedIndex = index;
       }
+    }
+  }
+
+  private static boolean isOperatorCommand(byte[] entry) {
+    try {
+      return EntryCodec.decode(entry) instanceof Entry.Command;
+    } catch (MalformedEntryException e) {
+      throw new AssertionError("A malformed entry was committed.", e);
     }
   }
 
@@ -216,6 +241,8 @@ final class Oracle {
     }
     client.givenServers.set(server);
     client.lastServer = server;
+    client.lastHost = host;
+    client.lastDaemon = host.node;
     client.lastRequestNanos = site.nanos();
   }
 
@@ -328,6 +355,10 @@ final class Oracle {
               || Objects.equals(client.lastServer, client.committedServer),
           number,
           "The session that client %d uses is not committed.");
+      require(
+          client.committedServer != null || !mustBeReplicated(client),
+          number,
+          "The session of client %d was never replicated, although its balancer kept running.");
       for (Host host : site.balancers()) {
         require(
             (client.committedServer == null && !client.purged)
@@ -336,6 +367,15 @@ final class Oracle {
             "The proxy of " + host + " has not converged for client %d.");
       }
     }
+  }
+
+  /** A purge of any client can discard the idle sessions that were not replicated by then. */
+  private boolean mustBeReplicated(Client client) {
+    return client.lastDaemon != null
+        && client.lastDaemon.equals(client.lastHost.node)
+        && client.lastHost.proxyChangedNanos < client.lastRequestNanos
+        && !client.purgeRequested
+        && client.lastRequestNanos - lastPurgeNanos > CATCH_UP_NANOS;
   }
 
   private static void require(boolean condition, int client, String message) {
