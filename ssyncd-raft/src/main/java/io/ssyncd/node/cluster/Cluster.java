@@ -17,6 +17,7 @@ import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.warning.HostWarning;
+import io.ssyncd.node.warning.VipWarning;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.Set;
@@ -57,7 +58,13 @@ public final class Cluster {
     this.warnings = warnings;
     replica = new LocalReplica(context, serviceCodes);
     vipMonitor =
-        new LocalVipMonitor(runtime, config, host, context.threads().vipPoller(), onVipMoved);
+        new LocalVipMonitor(
+            runtime,
+            config,
+            host,
+            context.threads().vipPoller(),
+            onVipMoved,
+            warning -> warnings.logChange(VipWarning.NOTIFY_FIFO, Level.WARN, warning));
     members =
         new ClusterMemberView(
             runtime,

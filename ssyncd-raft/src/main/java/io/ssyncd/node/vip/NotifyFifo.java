@@ -41,6 +41,7 @@ final class NotifyFifo implements AutoCloseable {
   private final Path file;
   private final VrrpLineDecoder lines;
   private final String member;
+  private final Consumer<@Nullable Warning> onWarning;
   private boolean closed;
   private @Nullable FileChannel openChannel;
   private @Nullable Object openKey;
@@ -53,7 +54,12 @@ final class NotifyFifo implements AutoCloseable {
    * @param lineConsumer receives each parsed line on the reader thread
    */
   NotifyFifo(
-      MemberRuntime runtime, Path file, String member, Consumer<VrrpNotification> lineConsumer) {
+      MemberRuntime runtime,
+      Path file,
+      String member,
+      Consumer<VrrpNotification> lineConsumer,
+      Consumer<@Nullable Warning> onWarning) {
+    this.onWarning = onWarning;
     this.runtime = runtime;
     this.file = file;
     this.lines = new VrrpLineDecoder(lineConsumer);
@@ -148,7 +154,7 @@ final class NotifyFifo implements AutoCloseable {
       openKey = key;
     }
     log.info("Reading keepalived notifications from {}.", file);
-    warning = null;
+    setWarning(null);
     return channel;
   }
 
@@ -180,10 +186,12 @@ final class NotifyFifo implements AutoCloseable {
     Warning found =
         VipWarning.NOTIFY_FIFO.createWarning(
             "keepalived notifications cannot be read from " + file + ": " + what + ".");
-    if (!found.equals(warning)) {
-      log.warn("{}", found.text());
-    }
-    warning = found;
+    setWarning(found);
+  }
+
+  private void setWarning(@Nullable Warning next) {
+    onWarning.accept(next);
+    warning = next;
   }
 
   private synchronized boolean isClosed() {
