@@ -26,6 +26,7 @@ public enum Kind {
   /** Run-time changes to HAProxy's maps and ACLs, grouped by file. */
   HAPROXY_MAP(6);
 
+  private final String word = name().toLowerCase(Locale.ROOT).replace('_', '-');
   private final int code;
 
   Kind(int code) {
@@ -118,7 +119,7 @@ public enum Kind {
 
   /** Returns the lower-case name that operators see and type, such as {@code http}. */
   public String word() {
-    return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    return word;
   }
 
   /** Returns whether {@code code} is the code of a known record kind. */

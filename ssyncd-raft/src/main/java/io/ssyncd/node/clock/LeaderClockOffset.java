@@ -3,6 +3,7 @@ package io.ssyncd.node.clock;
 import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView;
@@ -121,7 +122,7 @@ public final class LeaderClockOffset {
    * other members. Call several times a second.
    */
   public void updateClockOffsetEstimates(List<ClusterMemberView.MemberInfo> members, String self) {
-    updateClusterTime(members.stream().map(ClusterMemberView.MemberInfo::member).toList(), self);
+    updateClusterTime(Lists.map(members, ClusterMemberView.MemberInfo::member), self);
     OptionalLong ours = clock.aheadOfSteadyMillis();
     if (ours.isPresent()) {
       updateOffsetToLeaderClock(members, self, ours.getAsLong());
@@ -245,7 +246,7 @@ public final class LeaderClockOffset {
       // measured before the step.
       return;
     }
-    peersAheadOfMonotonicMs.keySet().retainAll(members.stream().map(LogMember::name).toList());
+    peersAheadOfMonotonicMs.keySet().retainAll(Lists.map(members, LogMember::name));
     for (LogMember member : members) {
       ClockOffset offset = member.clock();
       if (!member.name().equals(self)

@@ -208,7 +208,7 @@ public final class LocalFeed {
               "Replication of " + feed + " cannot be started on this host: " + openError));
     }
     List<Warning> all = new ArrayList<>();
-    Stream.ofNullable(health.failedOrPartialWriteWarning()).forEach(all::add);
+    Optional.ofNullable(health.failedOrPartialWriteWarning()).ifPresent(all::add);
     if (counters.hasDroppedOversizedChangeWithin(OVERSIZE_WARNING_DURATION, runtime.nanoTime())) {
       all.add(
           RecordWarning.UNFIT_CHANGES.createWarning(
@@ -218,11 +218,14 @@ public final class LocalFeed {
                   + " changes were too large for a log entry and were not replicated."));
     }
     all.addAll(sourceStatus().warnings());
-    Stream.concat(
-            queryEndpoint(end -> end.sink().warnings(), List.<Warning>of()).stream(),
-            Stream.ofNullable(incompatibilityWarning()))
-        .filter(warning -> !all.contains(warning))
-        .forEach(all::add);
+    for (Warning warning : queryEndpoint(end -> end.sink().warnings(), List.<Warning>of())) {
+      if (!all.contains(warning)) {
+        all.add(warning);
+      }
+    }
+    Optional.ofNullable(incompatibilityWarning())
+        .filter(each -> !all.contains(each))
+        .ifPresent(all::add);
     return all;
   }
 

@@ -193,7 +193,7 @@ public final class Health {
   }
 
   private @Nullable Warning guardNotice() {
-    List<Integer> probedPorts = probes.probes().stream().map(probe -> probe.port()).toList();
+    List<Integer> probedPorts = Lists.map(probes.probes(), probe -> probe.port());
     return track.guardNotice(cluster.vipMonitor(), feeds.clientPorts(), probedPorts);
   }
 

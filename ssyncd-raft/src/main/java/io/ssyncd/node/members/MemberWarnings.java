@@ -1,5 +1,6 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
@@ -11,6 +12,7 @@ import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -74,9 +76,13 @@ record MemberWarnings(
                 WarningField.MEMBER.withValue(member.name())));
       }
     }
-    maintenanceWarnings(members).forEach(all::add);
-    unrestorablePoundSessionWarnings().forEach(all::add);
-    vipIneligibilityWarnings().forEach(all::add);
+    if (Lists.any(peers, known -> known.readiness().isInMaintenance())) {
+      maintenanceWarnings(members).forEach(all::add);
+    }
+    if (Lists.any(peers, known -> !known.reportedFarmHealth().problems().isEmpty())) {
+      unrestorablePoundSessionWarnings().forEach(all::add);
+      vipIneligibilityWarnings().forEach(all::add);
+    }
     duplicateVipWarning().ifPresent(all::add);
     all.addAll(configMismatchWarnings());
     members.forEach(member -> addNotReadyWarnings(member, all));
@@ -184,11 +190,9 @@ record MemberWarnings(
    */
   private Optional<Warning> duplicateVipWarning() {
     List<String> holders =
-        peers.stream()
-            .filter(known -> known.member().reachable() && known.holdsVip())
-            .map(known -> known.member().name())
-            .sorted()
-            .toList();
+        Lists.map(
+            peers, known -> known.member().reachable() && known.holdsVip() ? known.name() : null);
+    Collections.sort(holders);
     return holders.size() < 2
         ? Optional.empty()
         : Optional.of(

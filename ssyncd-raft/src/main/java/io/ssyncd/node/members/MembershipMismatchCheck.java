@@ -3,6 +3,7 @@ package io.ssyncd.node.members;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.LogMember;
+import io.ssyncd.log.collect.LastResult;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import java.util.ArrayList;
@@ -17,6 +18,10 @@ import java.util.TreeMap;
  */
 public final class MembershipMismatchCheck {
   private MembershipMismatchCheck() {}
+
+  public static LastResult<List<LogMember>, Optional<Warning>> against(LogConfig config) {
+    return new LastResult<>(members -> membershipMismatchWarning(config, members));
+  }
 
   /** Returns a warning that lists each difference in membership, or empty if there is none. */
   public static Optional<Warning> membershipMismatchWarning(

@@ -1,5 +1,6 @@
 package io.ssyncd.node.probe;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeStatus.ProbeStatus.State;
@@ -129,8 +130,7 @@ public final class ProbeMonitor implements AutoCloseable {
   }
 
   public ProbeOverview overview() {
-    return new ProbeOverview(
-        runner.probes().stream().map(Probe::name).toList(), context.members().get());
+    return new ProbeOverview(Lists.map(runner.probes(), Probe::name), context.members().get());
   }
 
   @Override

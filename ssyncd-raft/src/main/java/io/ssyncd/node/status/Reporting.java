@@ -1,11 +1,11 @@
 package io.ssyncd.node.status;
 
-import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.LastResult;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.DigestReport;
@@ -101,7 +101,7 @@ public final class Reporting {
   private final Replication replication;
   private final List<StatusPart> parts;
   private final Instant startedAt;
-  private volatile LogConfig configuredMembership;
+  private volatile LastResult<List<LogMember>, Optional<Warning>> membershipMismatch;
   private volatile @Nullable Warning haltWarning;
 
   /** Guarded by this, like its encoded form. */
@@ -134,7 +134,7 @@ public final class Reporting {
     this.commands = commands;
     this.leadership = leadership;
     raft = context.raft();
-    configuredMembership = config.log();
+    membershipMismatch = MembershipMismatchCheck.against(config.log());
     this.registry = registry;
     vipFlaps = new VipFlapDetector(config.promotion().following().holdDown());
     leaders = new LeaderChangeHistory(context.runtime(), context.tuning().memberStatusMaxAge());
@@ -167,7 +167,7 @@ public final class Reporting {
 
   /** Thread-safe. */
   public void reconfigure(NodeConfig next) {
-    configuredMembership = next.log();
+    membershipMismatch = MembershipMismatchCheck.against(next.log());
   }
 
   /** Thread-safe. */
@@ -212,7 +212,7 @@ public final class Reporting {
   }
 
   private Optional<Warning> membershipMismatchWarning() {
-    return MembershipMismatchCheck.membershipMismatchWarning(configuredMembership, raft.members());
+    return membershipMismatch.of(List.copyOf(raft.members()));
   }
 
   /** Sends this member's status message to the other members if it has changed. */

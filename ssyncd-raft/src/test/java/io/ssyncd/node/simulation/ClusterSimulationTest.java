@@ -14,7 +14,7 @@ class ClusterSimulationTest {
   // -Dssyncd.rounds can make the run long. The simulator itself detects a deadlock.
   @Timeout(value = 1, unit = TimeUnit.DAYS)
   void randomHistoriesKeepTheGuarantees() {
-    Histories.assertAllPass(PlainProxies::new, 10);
+    Histories.assertAllPass(PlainProxies::new, 96);
   }
 
   @Test

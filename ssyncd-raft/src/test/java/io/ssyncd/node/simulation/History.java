@@ -84,7 +84,7 @@ public final class History {
     this.trace = trace;
     Site.Mode mode =
         proxies.isActiveActive() ? Site.Mode.ACTIVE_ACTIVE : Site.Mode.values()[random.nextInt(3)];
-    int members = random.nextInt(5) == 0 ? 5 : 3;
+    int members = random.nextInt(8) == 0 ? 5 : 3;
     int witnesses = random.nextInt(3) == 0 ? 1 : 0;
     trace.add("site", "has " + members + " members and the mode " + mode);
     this.site =
@@ -208,7 +208,9 @@ public final class History {
   }
 
   private void askForStatus() {
-    simulator.after(between(Duration.ZERO, Duration.ofSeconds(4)), this::askForStatus);
+    simulator.after(
+        between(Duration.ZERO, Duration.ofSeconds(site.nanos() < ALL_REPAIRED.toNanos() ? 4 : 20)),
+        this::askForStatus);
     Host host = pick(site.hosts);
     if (host.node != null && host.isDaemonActive()) {
       SyncNode node = host.node;
