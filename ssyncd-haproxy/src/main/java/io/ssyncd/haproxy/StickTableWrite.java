@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy;
 
+import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.link.PeerWriter;
 import io.ssyncd.haproxy.monitor.BalancerMonitor;
 import io.ssyncd.haproxy.peers.StickEntry;
@@ -384,15 +385,22 @@ final class StickTableWrite {
 
   /**
    * Writes the newest records again if older ones have displaced more than 1% of them, and returns
-   * whether it did. Entries that HAProxy still has are included, because it may evict them next.
+   * whether it did. Entries that HAProxy still has are included, because it may evict them next. A
+   * table with room has lost its missing records to {@code clear table}, so it gets only those.
    */
   boolean rewriteNewestIfDisplaced() throws IOException, InterruptedException, FencedException {
-    int first = Math.max(0, oldestFirst.length - haproxy.entryCount(scope));
+    LocalTables tables = haproxy.tables();
+    boolean hasRoom =
+        tables.sizeLimit(scope) < Integer.MAX_VALUE
+            && !tables.mayEvict(
+                scope,
+                (long) haproxy.entryCount(scope) + missing.cardinality() + skipped.cardinality());
+    int first = hasRoom ? 0 : Math.max(0, oldestFirst.length - haproxy.entryCount(scope));
     long displaced =
         Arrays.stream(oldestFirst, first, oldestFirst.length)
             .filter(each -> missing.get((int) each))
             .count();
-    if (displaced * 100 <= oldestFirst.length - first) {
+    if (displaced * 100 <= (hasRoom ? 0 : oldestFirst.length - first)) {
       return false;
     }
     for (int i = first; i < oldestFirst.length; i++) {
@@ -404,7 +412,7 @@ final class StickTableWrite {
         StickEntry needed = convertIfNeeded(entry, local, /* replacePlaceholder= */ true);
         if (needed != null) {
           put(needed);
-        } else if (local != null && !local.entry().hasUnknownServer()) {
+        } else if (!hasRoom && local != null && !local.entry().hasUnknownServer()) {
           put(local.entry());
         }
       }

@@ -135,6 +135,10 @@ public final class ConflictResolver {
       // The client has moved. A later read names its server, and reports the move as a change.
       return;
     }
+    if (before != null && before.isUnreported()) {
+      // The difference from that version omits what the cluster does not know of it yet.
+      onRead(before);
+    }
     long nowMs = config.nowMs();
     History history = histories.get(entry.key());
     boolean crossed =
@@ -182,11 +186,9 @@ public final class ConflictResolver {
     } else {
       // The full read that follows an overflow or the catch-up proposes an unreported entry.
       // Until then, an outdated replica can make a change look as if it were committed.
-      boolean unreported =
-          proposer.isFull()
-              || (before != null && before.isUnreported())
-              || (!proposer.isCaughtUp()
-                  && (current == null || !entry.hasSameDecisionsAs(current)));
+      boolean known =
+          before != null && !before.isUnreported() && entry.hasSameDecisionsAs(before.entry());
+      boolean unreported = proposer.isFull() || !(known || proposer.isCaughtUp());
       store(entry, unreported ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.LIVE);
     }
   }

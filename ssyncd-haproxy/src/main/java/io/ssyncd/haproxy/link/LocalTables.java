@@ -562,7 +562,8 @@ public final class LocalTables implements MirroredTables {
   /**
    * Handles a use of an entry.
    *
-   * @param mayBeReplay whether HAProxy may be repeating an update from before this connection
+   * @param mayBeReplay whether HAProxy may be repeating an update from before this connection, or
+   *     has sent it during a pause
    */
   void onLiveEntry(StickEntry entry, boolean mayBeReplay) {
     TableMirror mirror = mirrors.get(entry.key().scope());

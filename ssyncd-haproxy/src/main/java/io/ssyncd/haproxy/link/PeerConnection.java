@@ -115,6 +115,9 @@ final class PeerConnection {
     lock.lock();
     try {
       long readsBefore = session.completedReads();
+      // HAProxy repeats its unacknowledged updates at the end of a read.
+      session.inputIsLate &= session.isReading();
+      session.inputIsLate |= runtime.nanoTime() - nextTickNanos > TICK_NANOS;
       startReadIfDue();
       if (newBytes > 0) {
         silentTicks = 0;

@@ -53,6 +53,9 @@ final class PeerSession implements PeerDecoder.Listener {
   final LocalTables tables;
   final UnknownServerRecovery recovery;
 
+  /** Whether the daemon has been paused, so that the buffered updates can have any age. */
+  boolean inputIsLate;
+
   private final boolean onlyPeer;
   private ReadPhase phase = ReadPhase.IDLE;
   private boolean secondPass;
@@ -293,7 +296,9 @@ final class PeerSession implements PeerDecoder.Listener {
       // A new connection starts with updates of any age. The first read supplies their times, and
       // HAProxy then repeats them.
       liveUpdatesSinceRead += completedReads > 0 ? 1 : 0;
-      tables.onLiveEntry(entry, /* mayBeReplay= */ completedReads == 0);
+      // Where the latest use wins, a late one must not seem newer than the next leader's changes.
+      boolean mayBeReplay = completedReads == 0 || (inputIsLate && tables.conflicts == null);
+      tables.onLiveEntry(entry, mayBeReplay);
     }
   }
 

@@ -286,13 +286,14 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
-  void aBanFromWhileTheDaemonWasDownSurvivesARequestBeforeTheCatchUp() {
+  void aBanFromWhileTheDaemonWasDownSurvivesRequestsAroundTheCatchUp() {
     commitElsewhere(entry("a", 0, 0));
     caughtUp = false;
     tables.onReadEntry(entry("a", 1, 0));
     use("a", 1, 0);
 
     caughtUp = true;
+    use("a", 1, 0);
 
     assertThat(tables.conflicts.resolve(tables.get(KEY)).describeData()).contains("gpt0=1");
     assertThat(committed()).contains("gpt0=1");

@@ -222,6 +222,42 @@ class SimulatedEndpointTest {
   }
 
   @Test
+  void restoresAnEntryThatWasClearedJustBeforeAFullWrite() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    leader.populate(200);
+    Site.Balancer standby = site.new Balancer("a", "b");
+    standby.sync();
+    SortedMap<String, String> servers = leader.populate(201);
+    standby.haproxy.command("clear table shop key client7");
+
+    standby.endpoint.sink().changed(List.of());
+    standby.sync();
+
+    assertThat(standby.haproxy.assignments()).isEqualTo(servers);
+  }
+
+  @Test
+  void useDuringAPauseDoesNotPrevailOverALaterBan() throws Exception {
+    Site.Balancer leader = site.new Balancer("a").lead();
+    leader.populate(1);
+    Site.Balancer paused = site.new Balancer("a");
+    paused.follow();
+    site.simulator.runFor(Duration.ofMillis(100));
+    paused.daemon.pause();
+    paused.haproxy.visit("client0");
+    site.simulator.runFor(Duration.ofMillis(700));
+    leader.haproxy.command("set table shop key client0 data.gpt0 1");
+    site.simulator.runFor(Duration.ofMillis(700));
+
+    paused.daemon.resume();
+    site.simulator.runFor(Duration.ofMillis(100));
+    paused.endpoint.sink().changed(List.of());
+    paused.sync();
+
+    assertThat(paused.haproxy.tagOf("client0")).isOne();
+  }
+
+  @Test
   void datesAServerAfterTheTrackedEntryOfTheSameMillisecond() throws Exception {
     Site.Balancer standby = site.new Balancer("a");
     List<SessionRecord> offered = standby.follow();

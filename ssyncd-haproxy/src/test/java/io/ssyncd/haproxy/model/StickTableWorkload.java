@@ -160,6 +160,10 @@ final class StickTableWorkload {
     Data settled = Data.NONE;
 
     Data committed = Data.NONE;
+
+    /** The entry before its last deletion, which a replica can have again after a power cut. */
+    Data deleted = Data.NONE;
+
     @Nullable SessionRecord record;
     Action action = Action.NONE;
     Balancer actor = balancers.get(0);
@@ -234,7 +238,7 @@ final class StickTableWorkload {
         balancers.forEach(each -> within(1500, () -> run(each, "clear table shop key " + cookie)));
       } else {
         Balancer target = pick(balancers);
-        if (activeActive || target.index != leader) {
+        if (activeActive || (leader >= 0 && target.index != leader)) {
           begin(Action.CLEAR_ONE, target);
           run(target, "clear table shop key " + cookie);
         }
@@ -294,16 +298,21 @@ final class StickTableWorkload {
 
     private void noteUse(Balancer balancer) {
       users.add(balancer);
-      Data found = balancer.dataOf(cookie);
-      if (balancer.startedMs >= settledMs && !found.equals(committed)) {
+      if (balancer.startedMs >= settledMs && !balancer.dataOf(cookie).equals(committed)) {
         unrestored.add(balancer);
-        boolean oldBan = found.tag() > settled.tag() && action != Action.BAN;
-        if (oldBan
-            || (found.server() != null
-                && !found.server().equals(settled.server())
-                && !givenServers.contains(found.server()))) {
-          limit = Exemption.REPLICA_OUTDATED;
-        }
+        noteIfOutdated(balancer);
+      }
+    }
+
+    /** Detects a ban or a server from before the entry settled. */
+    private void noteIfOutdated(Balancer restarted) {
+      Data found = restarted.dataOf(cookie);
+      boolean oldServer =
+          found.server() != null
+              && !found.server().equals(settled.server())
+              && !givenServers.contains(found.server());
+      if (oldServer || (found.tag() > settled.tag() && action != Action.BAN)) {
+        limit = Exemption.REPLICA_OUTDATED;
       }
     }
 
@@ -331,15 +340,21 @@ final class StickTableWorkload {
           limit = Exemption.BALANCER_MISSED_PURGE;
         }
       }
-      for (Balancer each : unrestored) {
-        if (!activeActive && Math.max(each.changedMs, each.daemonEndedMs) > each.startedMs) {
-          limit = Exemption.PROXY_START_UNKNOWN;
+      for (Balancer each : balancers) {
+        // On a new connection, a daemon cannot tell who has written an entry.
+        if (each.startedMs >= settledMs
+            && Math.max(each.changedMs, each.daemonEndedMs) > each.startedMs) {
+          if (!activeActive && unrestored.contains(each)) {
+            limit = Exemption.PROXY_START_UNKNOWN;
+          } else if (each.haproxy.isRunning()) {
+            noteIfOutdated(each);
+          }
         }
       }
       if (!activeActive && action == Action.PURGE && busy) {
         limit = Exemption.PURGED_CLIENT_RETURNED;
       }
-      if (action == Action.CLEAR_ALL && disturbedMs >= beganMs - 1000 && !done) {
+      if (action == Action.CLEAR_ALL && disturbedMs >= beganMs - SETTLE_MS) {
         limit = Exemption.CLEAR_DISTURBED;
       }
       if (activeActive && (action == Action.LIFT || (action == Action.PURGE && busy))) {
@@ -360,6 +375,15 @@ final class StickTableWorkload {
       committed = Data.of(next);
       if (!committed.equals(previous)) {
         site.trace(number, "is committed as " + committed);
+        if (next == null) {
+          deleted = previous;
+        } else if (settled.server() == null
+            && deleted.server() != null
+            && deleted.server().equals(committed.server())
+            && !isResult(committed)
+            && users.stream().anyMatch(each -> each.startedMs >= settledMs)) {
+          limit = Exemption.REPLICA_OUTDATED;
+        }
         boolean moved =
             activeActive
                 && previous.server() != null

@@ -38,7 +38,7 @@ public enum Exemption {
    */
   CLEAR_DISTURBED,
 
-  /** guarantees.md: without a quorum, a host restores only its own replica, which a client used. */
+  /** guarantees.md: without a quorum, a host restores only its own replica, which can be old. */
   REPLICA_OUTDATED,
 
   /** guarantees.md, 13: an active-standby balancer saw a client before it had erased its entry. */
