@@ -120,7 +120,7 @@ final class HaproxyProxies implements ProxyKind {
     /** When a process last started empty. */
     long startedMs;
 
-    long daemonEndedMs = -1;
+    private long daemonEndedMs = -1;
 
     private final Simulator simulator;
     private final String host;
@@ -176,6 +176,11 @@ final class HaproxyProxies implements ProxyKind {
     @Override
     public boolean isHolding() {
       return reloaded && haproxy.isHolding();
+    }
+
+    @Override
+    public boolean mayHaveHiddenItsStart() {
+      return Math.max(changedMs, daemonEndedMs) > startedMs;
     }
 
     @Override

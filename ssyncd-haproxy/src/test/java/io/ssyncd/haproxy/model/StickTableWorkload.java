@@ -59,7 +59,7 @@ final class StickTableWorkload {
   private final Random random;
   private final List<Client> clients = new ArrayList<>();
 
-  /** When each balancer last had no running daemon. */
+  /** When each balancer last had no running daemon, or one that could not catch up yet. */
   private final long[] daemonDownMs;
 
   /** When each balancer last lacked a daemon, a quorum or a proxy that was past its start. */
@@ -94,7 +94,12 @@ final class StickTableWorkload {
   private void tick() {
     site.simulator().after(Duration.ofMillis(TICK_MS), this::tick);
     observeFaults();
-    if (purgesLeft > 0 && isActionDue(/* rarity= */ 4)) {
+    // The last purge is kept for a partition, in which a balancer misses it.
+    boolean partitioned =
+        leader >= 0 && balancers.stream().anyMatch(each -> !site.isConnected(each.index, leader));
+    if (partitioned
+        ? purgesLeft > 0 && isActionDue(/* rarity= */ 1)
+        : purgesLeft > 1 && isActionDue(/* rarity= */ 4)) {
       purge();
     }
     clients.forEach(Client::tick);
@@ -107,10 +112,12 @@ final class StickTableWorkload {
     }
     for (Balancer balancer : balancers) {
       int i = balancer.index;
-      if (!site.daemonRuns(i)) {
+      boolean hasQuorum = leader >= 0 && site.isConnected(i, leader);
+      boolean stillBehind = activeActive && !hasQuorum && nowMs() - daemonDownMs[i] <= TICK_MS;
+      if (!site.daemonRuns(i) || stillBehind) {
         daemonDownMs[i] = nowMs();
       }
-      boolean works = leader >= 0 && site.isConnected(i, leader) && balancer.isFilled();
+      boolean works = hasQuorum && balancer.isFilled();
       cutOffMs[i] =
           Math.max(works ? cutOffMs[i] : nowMs(), Math.max(daemonDownMs[i], balancer.changedMs));
       disturbedMs = Math.max(disturbedMs, cutOffMs[i]);
@@ -342,8 +349,7 @@ final class StickTableWorkload {
       }
       for (Balancer each : balancers) {
         // On a new connection, a daemon cannot tell who has written an entry.
-        if (each.startedMs >= settledMs
-            && Math.max(each.changedMs, each.daemonEndedMs) > each.startedMs) {
+        if (each.startedMs >= settledMs && each.mayHaveHiddenItsStart()) {
           if (!activeActive && unrestored.contains(each)) {
             limit = Exemption.PROXY_START_UNKNOWN;
           } else if (each.haproxy.isRunning()) {

@@ -62,6 +62,9 @@ final class Oracle {
     /** The given servers that may become the committed one. */
     final BitSet rivalServers = new BitSet();
 
+    /** The hosts whose restarted proxies have given the client another server. */
+    final List<Host> unrestoredHosts = new ArrayList<>();
+
     @Nullable Integer committedServer;
     long committedNanos;
     long committedIndex;
@@ -202,14 +205,20 @@ final class Oracle {
     } else {
       require(!client.purged, number, "The purged session of client %d has returned.");
       require(client.givenServers.get(server), number, "Client %d never had its committed server.");
+      boolean isRival = client.rivalServers.get(server);
       // Among active-active balancers, the first committed server wins every conflict.
       boolean mayMove =
           site.mode != Site.Mode.ACTIVE_ACTIVE
               && isContested(client)
-              && client.rivalServers.get(server);
+              && (isRival
+                  || client.unrestoredHosts.stream()
+                      .anyMatch(each -> each.proxy.mayHaveHiddenItsStart()));
       if (client.committedServer != null && !client.purgeRequested) {
         require(mayMove, number, "The committed session of client %d was moved.");
-        exemptions.merge(Exemption.CLIENT_USED_BOTH_SIDES, 1L, Long::sum);
+        exemptions.merge(
+            isRival ? Exemption.CLIENT_USED_BOTH_SIDES : Exemption.PROXY_START_UNKNOWN,
+            1L,
+            Long::sum);
       }
     }
   }
@@ -238,6 +247,8 @@ final class Oracle {
     // A restarted proxy's choice must lose against a session that its daemon already had.
     if (!moved || !isInReplica(client, host)) {
       client.rivalServers.set(server);
+    } else {
+      client.unrestoredHosts.add(host);
     }
     client.givenServers.set(server);
     client.lastServer = server;

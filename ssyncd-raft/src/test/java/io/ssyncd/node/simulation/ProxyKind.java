@@ -53,6 +53,11 @@ public interface ProxyKind {
       return false;
     }
 
+    /** See {@link Exemption#PROXY_START_UNKNOWN}. */
+    default boolean mayHaveHiddenItsStart() {
+      return false;
+    }
+
     /** Returns the server that gets the client's request. Called only while the proxy runs. */
     int serve(int client);
 
