@@ -149,7 +149,7 @@ public final class NodeComponents {
     replication.start(commands::onCaughtUp);
     dispatcher.startTicking();
     cluster.startWatchingVip(replication::isActiveActive);
-    dispatcher.startWatchdog();
+    new NodeThreadWatchdog(this).start();
     health.startProbes();
     reporting.start();
     cluster.startSavingFreshness();

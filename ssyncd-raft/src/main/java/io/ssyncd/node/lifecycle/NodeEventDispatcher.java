@@ -13,10 +13,7 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.TableListener;
 import java.time.Duration;
-import java.util.Collections;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,28 +32,16 @@ import org.slf4j.LoggerFactory;
 public final class NodeEventDispatcher
     implements LogListener, TableListener, LocalFeedRegistry.FeedStartStopListener {
   private static final Logger log = LoggerFactory.getLogger(NodeEventDispatcher.class);
-  private static final Duration WATCHDOG_INTERVAL = Duration.ofMillis(250);
-
-  /**
-   * The node thread counts as stalled only after it has made no progress for at least this many
-   * election timeouts. An operator who sets a long election timeout expects long pauses.
-   */
-  private static final int STALL_ELECTION_TIMEOUTS = 3;
 
   private final MemberContext context;
   private final NodeComponents parts;
   private final Consumer<String> onHalted;
   private final AtomicBoolean reconcileScheduled = new AtomicBoolean();
-  private final long maxMissed;
-  private final AtomicInteger missed = new AtomicInteger();
   private volatile @Nullable AdaptiveTicker ticker;
   private long nextStatusRefreshNanos;
   private boolean leaseCheckScheduled;
   private boolean hadQuorumAtLastTick;
   private volatile long tickedNanos;
-
-  /** Only the watchdog thread accesses this field. */
-  private boolean stalled;
 
   NodeEventDispatcher(MemberContext context, NodeComponents parts, Consumer<String> onHalted) {
     this.context = context;
@@ -64,11 +49,6 @@ public final class NodeEventDispatcher
     this.onHalted = onHalted;
     this.nextStatusRefreshNanos = context.runtime().nanoTime();
     this.tickedNanos = nextStatusRefreshNanos;
-    Duration timeouts =
-        context.config().log().electionTimeout().multipliedBy(STALL_ELECTION_TIMEOUTS);
-    this.maxMissed =
-        Collections.max(List.of(context.tuning().minStallTime(), timeouts))
-            .dividedBy(WATCHDOG_INTERVAL);
   }
 
   void startTicking() {
@@ -275,44 +255,5 @@ public final class NodeEventDispatcher
    */
   public Duration timeSinceLastTick() {
     return Duration.ofNanos(context.runtime().nanoTime() - tickedNanos);
-  }
-
-  /**
-   * Detects that this member's main thread (the node thread) is stuck, and moves the VIP away.
-   *
-   * <p>A stuck node thread stops updating the heartbeat file that keepalived checks. The member
-   * would still remain the leader, because Raft runs on other threads. A separate watchdog thread
-   * therefore runs the leadership policy in its place.
-   *
-   * <p>The watchdog counts missed heartbeats instead of measuring time, so a pause of the whole
-   * process does not count as a stall. Raft's election timeout covers that case.
-   */
-  void startWatchdog() {
-    if (!context.config().witness()) {
-      context.loop().scheduleRepeating(WATCHDOG_INTERVAL, this::recordNodeThreadHeartbeat);
-      context.threads().vipPoller().scheduleRepeating(WATCHDOG_INTERVAL, this::checkForStall);
-    }
-  }
-
-  private void recordNodeThreadHeartbeat() {
-    missed.set(0);
-    parts.health.beat();
-  }
-
-  private void checkForStall() {
-    boolean before = stalled;
-    stalled = missed.incrementAndGet() > maxMissed;
-    if (stalled && !before) {
-      log.error(
-          "This member's main loop has made no progress for {} ms, so the member is not ready."
-              + " Restart it if it does not recover.",
-          WATCHDOG_INTERVAL.toMillis() * maxMissed);
-    } else if (before && !stalled) {
-      log.info("This member's main loop is running again.");
-    }
-    if (stalled) {
-      parts.reporting.publishStalledStatus();
-      parts.leadership.tickWhileStalled();
-    }
   }
 }
