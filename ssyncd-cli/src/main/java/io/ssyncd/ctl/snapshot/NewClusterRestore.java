@@ -197,8 +197,8 @@ final class NewClusterRestore {
     for (Path path : old) {
       Files.move(path, aside.resolve(path.getFileName()), StandardCopyOption.ATOMIC_MOVE);
     }
-    SnapshotSaveCommand.fsyncDirectory(aside);
-    SnapshotSaveCommand.fsyncDirectory(directory);
+    AtomicFile.syncDirectory(aside);
+    AtomicFile.syncDirectory(directory);
     return aside;
   }
 

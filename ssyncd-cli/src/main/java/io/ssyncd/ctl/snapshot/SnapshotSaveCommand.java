@@ -10,6 +10,7 @@ import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
@@ -86,7 +87,7 @@ final class SnapshotSaveCommand extends BaseCommand {
           target,
           StandardCopyOption.ATOMIC_MOVE,
           StandardCopyOption.REPLACE_EXISTING);
-      fsyncDirectory(Objects.requireNonNull(target.getParent()));
+      AtomicFile.syncDirectory(Objects.requireNonNull(target.getParent()));
       context.warnIfReplicaMayBeBehind(response);
       if (context.isJsonOutput()) {
         context.printJson(response.result());
@@ -131,12 +132,6 @@ final class SnapshotSaveCommand extends BaseCommand {
       }
       channel.force(true);
       return response;
-    }
-  }
-
-  static void fsyncDirectory(Path directory) throws IOException {
-    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-      channel.force(true);
     }
   }
 

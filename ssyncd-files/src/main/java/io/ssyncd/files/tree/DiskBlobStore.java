@@ -7,6 +7,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -453,8 +454,6 @@ public final class DiskBlobStore implements BlobStore {
           pack.write(to);
           to.force(true);
         });
-    try (FileChannel names = FileChannel.open(directory)) {
-      names.force(true);
-    }
+    AtomicFile.syncDirectory(directory);
   }
 }

@@ -17,7 +17,6 @@ import io.atomix.utils.concurrent.SingleThreadContext;
 import io.atomix.utils.concurrent.ThreadContextFactory;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.FlushMonitor;
-import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteLedger;
 import io.ssyncd.log.atomix.guard.AtomixLeaderInternals;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
@@ -27,6 +26,7 @@ import io.ssyncd.log.atomix.storage.DurabilityGate;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.EntryApplier;
 import io.ssyncd.log.atomix.storage.SegmentedRaftLog;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
@@ -99,7 +99,7 @@ public final class ServerContext extends RaftContext {
     Path directory = storage.directory().toPath();
     this.snapshots =
         new CrashSafeSnapshotStore(
-            storage, () -> SegmentFiles.syncDirectory(directory), guards.counters());
+            storage, () -> AtomicFile.syncDirectory(directory), guards.counters());
     this.applier =
         new EntryApplier(
             this, super.getServiceManager().executor(), threads, types.stateMachineAdapter(), halt);

@@ -84,10 +84,14 @@ public final class AtomicFile {
     beforeRename.run();
     Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
     if (sync == FsyncMode.CONTENT_AND_DIRECTORY) {
-      Path directory = Objects.requireNonNull(file.toAbsolutePath().getParent());
-      try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-        channel.force(true);
-      }
+      syncDirectory(Objects.requireNonNull(file.toAbsolutePath().getParent()));
+    }
+  }
+
+  /** Syncs a directory, so that file creations, renames and deletions survive a power failure. */
+  public static void syncDirectory(Path directory) throws IOException {
+    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
+      channel.force(true);
     }
   }
 

@@ -6,11 +6,9 @@ import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -97,8 +95,8 @@ public final class ChecksummedFile {
   }
 
   private void syncDirectory() {
-    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-      channel.force(true);
+    try {
+      AtomicFile.syncDirectory(directory);
     } catch (IOException e) {
       throw new UncheckedIOException("cannot sync the directory of " + file + " to disk", e);
     }

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -114,7 +115,7 @@ public final class RaftLogVerifier {
       Files.delete(file);
     }
     if (!files.isEmpty()) {
-      SegmentFiles.syncDirectory(directory);
+      AtomicFile.syncDirectory(directory);
     }
   }
 }

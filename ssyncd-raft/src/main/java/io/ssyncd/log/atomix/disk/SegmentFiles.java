@@ -2,11 +2,9 @@ package io.ssyncd.log.atomix.disk;
 
 import java.io.IOException;
 import java.nio.channels.ClosedChannelException;
-import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 
@@ -40,13 +38,6 @@ public final class SegmentFiles {
   /** Returns the path of the segment with this number. The file need not exist. */
   public static Path segmentPath(Path directory, String prefix, long number) {
     return directory.resolve(prefix + "-" + number + SUFFIX);
-  }
-
-  /** Syncs a directory, so that file creations, renames and deletions survive a power failure. */
-  public static void syncDirectory(Path directory) throws IOException {
-    try (FileChannel channel = FileChannel.open(directory, StandardOpenOption.READ)) {
-      channel.force(true);
-    }
   }
 
   /** Returns false if a read failed only because it was interrupted or lacked a file descriptor. */

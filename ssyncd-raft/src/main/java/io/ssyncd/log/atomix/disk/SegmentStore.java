@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.Closeable;
 import java.io.EOFException;
@@ -271,7 +272,7 @@ public final class SegmentStore implements Closeable {
         SegmentFiles.list(directory, prefix).tailMap(number, false).descendingMap().values()) {
       Files.deleteIfExists(file);
     }
-    SegmentFiles.syncDirectory(directory);
+    AtomicFile.syncDirectory(directory);
   }
 
   /**

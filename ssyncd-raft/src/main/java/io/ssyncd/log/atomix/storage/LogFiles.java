@@ -9,8 +9,8 @@ import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.atomix.disk.RaftLogVerifier;
-import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.io.DiskErrors;
 import java.io.File;
 import java.io.IOException;
@@ -108,7 +108,7 @@ public final class LogFiles {
     }
     createDirectoryDurably(parent);
     OwnFiles.makeDirectory(path);
-    SegmentFiles.syncDirectory(parent);
+    AtomicFile.syncDirectory(parent);
   }
 
   /**

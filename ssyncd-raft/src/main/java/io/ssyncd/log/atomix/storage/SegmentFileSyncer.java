@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.storage;
 
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.FileSystemException;
@@ -135,7 +136,7 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
 
     @Override
     public void syncDirectory(Path directory) throws IOException {
-      SegmentFiles.syncDirectory(directory);
+      AtomicFile.syncDirectory(directory);
     }
   }
 }

@@ -6,12 +6,12 @@ import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.disk.FreeSpace;
-import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.disk.SegmentStore;
 import io.ssyncd.log.atomix.statemachine.SnapshotTooLargeException;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -352,7 +352,7 @@ public final class SnapshotTaker {
             for (Path file : files) {
               Files.deleteIfExists(file);
             }
-            SegmentFiles.syncDirectory(space.directory());
+            AtomicFile.syncDirectory(space.directory());
             return () -> {};
           });
       return true;
