@@ -181,6 +181,31 @@ public final class CliContext {
   }
 
   /**
+   * Prompts on standard error, because a program may read standard output, and returns whether the
+   * command should proceed. Returns true without a prompt if standard input is not a terminal.
+   *
+   * @param question the prompt, without the "[y/N]" suffix
+   */
+  private boolean prompt(String question) {
+    if (!Terminal.current().stdinIsTerminal()) {
+      return true;
+    }
+    err.print(TerminalEscaper.escape(question) + " [y/N] ");
+    err.flush();
+    String answer = readLine();
+    return answer != null && answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
+  }
+
+  private static @Nullable String readLine() {
+    try {
+      return new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))
+          .readLine();
+    } catch (IOException e) {
+      return null; // A failure to read the terminal counts as "no".
+    }
+  }
+
+  /**
    * Prints a result in the selected output format.
    *
    * @param renderer produces the text format
@@ -285,30 +310,5 @@ public final class CliContext {
     err.println(
         "ssyncdctl: "
             + text.lines().map(TerminalEscaper::escape).collect(Collectors.joining("\n")));
-  }
-
-  /**
-   * Prompts on standard error, because a program may read standard output, and returns whether the
-   * command should proceed. Returns true without a prompt if standard input is not a terminal.
-   *
-   * @param question the prompt, without the "[y/N]" suffix
-   */
-  private boolean prompt(String question) {
-    if (!Terminal.current().stdinIsTerminal()) {
-      return true;
-    }
-    err.print(TerminalEscaper.escape(question) + " [y/N] ");
-    err.flush();
-    String answer = readLine();
-    return answer != null && answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
-  }
-
-  private static @Nullable String readLine() {
-    try {
-      return new BufferedReader(new InputStreamReader(System.in, Charset.defaultCharset()))
-          .readLine();
-    } catch (IOException e) {
-      return null; // A failure to read the terminal counts as "no".
-    }
   }
 }

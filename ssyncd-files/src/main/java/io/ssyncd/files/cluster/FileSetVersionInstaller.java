@@ -498,6 +498,15 @@ final class FileSetVersionInstaller {
     return live == 0 ? null : manifestHashOf(live);
   }
 
+  /**
+   * Returns the manifest hash of a version that is or was installed on this member, or null if it
+   * is unknown.
+   */
+  @Nullable Hash manifestHashOf(long version) {
+    FileSetVersion known = context.table().historyOf(name).find(version);
+    return known == null ? stateFile.manifestHashOf(version) : known.manifest();
+  }
+
   // ---- Reloading the service ----
 
   /** Reloads the service and records the outcome. The version must already be live. */
@@ -844,14 +853,5 @@ final class FileSetVersionInstaller {
       log.debug("File set {}: cannot compare the directory with version {}.", name, baseVersion, e);
       return true;
     }
-  }
-
-  /**
-   * Returns the manifest hash of a version that is or was installed on this member, or null if it
-   * is unknown.
-   */
-  @Nullable Hash manifestHashOf(long version) {
-    FileSetVersion known = context.table().historyOf(name).find(version);
-    return known == null ? stateFile.manifestHashOf(version) : known.manifest();
   }
 }

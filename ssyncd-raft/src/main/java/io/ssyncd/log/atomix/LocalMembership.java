@@ -27,8 +27,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Joins the cluster, changes its members, and determines whether this member was removed.
- * Thread-safe.
+ * Joins the cluster, changes its members, keeps this member's address current, and determines
+ * whether this member was removed. Thread-safe.
  *
  * <p>A member that was down or cut off never applies its own removal. It only sees that peers
  * reject it as a non-member. A peer that missed this member's addition or move does the same, and
@@ -134,7 +134,7 @@ final class LocalMembership {
     List<String> rejecting =
         members.stream().filter(peer -> transport.membershipRejectionReason(peer) != null).toList();
     // Until a removal is committed, the informed majority may include the removed member.
-    int size = members.size() + (isConfigurationCommitted() ? 0 : 1);
+    int size = members.size() + (raftServer.clusterJoiner().isConfigurationCommitted() ? 0 : 1);
     if (!rejecting.isEmpty() && (2 * rejecting.size() >= size || transport.isClusterDissolved())) {
       return rejecting.get(0);
     }
@@ -240,7 +240,7 @@ final class LocalMembership {
             : ";")
         + " this host was removed or has not been added yet; to add it, "
         + describeHowToAdd()
-        + (raftServer.clusterJoiner().hasJoined()
+        + (hasJoined()
             ? "; if the cluster was restored from a backup, first stop this member and move its"
                 + " data directory aside"
             : "");
@@ -267,10 +267,6 @@ final class LocalMembership {
     if (!membership.includesLocalMember()) {
       member.transferLeadership();
     }
-  }
-
-  private boolean isConfigurationCommitted() {
-    return raftServer.clusterJoiner().isConfigurationCommitted();
   }
 
   private boolean hasJoined() {

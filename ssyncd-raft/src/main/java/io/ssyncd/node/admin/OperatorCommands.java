@@ -167,6 +167,54 @@ public final class OperatorCommands {
     return histories.read(filter, held, maxChanges);
   }
 
+  public Optional<Endpoint> overrideEndpoint(Kind kind) {
+    for (LocalFeed local : feeds.allFeeds()) {
+      if (kind.isOverride() && local.feed().kind() == kind) {
+        return Optional.ofNullable(local.clusterAwareEndpoint());
+      }
+    }
+    return Optional.empty();
+  }
+
+  public void commitLocalOverrides() throws InterruptedException {
+    for (LocalFeed local : feeds.allFeeds()) {
+      ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
+      if (endpoint != null && local.feed().kind().isOverride()) {
+        try {
+          boolean unused = endpoint.queuePendingChanges();
+        } catch (IOException e) {
+          log.info(
+              "Cannot poll {}, so a command may miss its latest changes: {}",
+              local.feed(),
+              e.toString());
+        }
+      }
+    }
+  }
+
+  public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
+      throws LogUnavailableException, InterruptedException {
+    commitLocalOverrides();
+    cluster.proposer().awaitReadBarrier();
+    SortedMap<Scope, Integer> counts = new TreeMap<>();
+    List<Mutation> deletes = new ArrayList<>();
+    for (Scope scope : table.counts().keySet()) {
+      if (scope.kind().isOverride()) {
+        for (SessionRecord record : table.records(scope)) {
+          if (filter.test(record)) {
+            deletes.add(new Mutation.Delete(record.key()));
+            counts.merge(scope, 1, Integer::sum);
+          }
+        }
+      }
+    }
+    if (!dryRun && !deletes.isEmpty()) {
+      PurgeCoordinator.commitDeletes(cluster.proposer(), List.of(deletes));
+      log.info("An operator has reset these overrides to the configured values: {}.", counts);
+    }
+    return counts;
+  }
+
   /**
    * Validates an operator's command and commits it to the Raft log; see {@code SyncNode.execute}.
    */
@@ -294,53 +342,5 @@ public final class OperatorCommands {
     public SessionRecord record(SessionRecord record) {
       return hostRecords.here(record).orElse(record);
     }
-  }
-
-  public Optional<Endpoint> overrideEndpoint(Kind kind) {
-    for (LocalFeed local : feeds.allFeeds()) {
-      if (kind.isOverride() && local.feed().kind() == kind) {
-        return Optional.ofNullable(local.clusterAwareEndpoint());
-      }
-    }
-    return Optional.empty();
-  }
-
-  public void commitLocalOverrides() throws InterruptedException {
-    for (LocalFeed local : feeds.allFeeds()) {
-      ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
-      if (endpoint != null && local.feed().kind().isOverride()) {
-        try {
-          boolean unused = endpoint.queuePendingChanges();
-        } catch (IOException e) {
-          log.info(
-              "Cannot poll {}, so a command may miss its latest changes: {}",
-              local.feed(),
-              e.toString());
-        }
-      }
-    }
-  }
-
-  public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
-      throws LogUnavailableException, InterruptedException {
-    commitLocalOverrides();
-    cluster.proposer().awaitReadBarrier();
-    SortedMap<Scope, Integer> counts = new TreeMap<>();
-    List<Mutation> deletes = new ArrayList<>();
-    for (Scope scope : table.counts().keySet()) {
-      if (scope.kind().isOverride()) {
-        for (SessionRecord record : table.records(scope)) {
-          if (filter.test(record)) {
-            deletes.add(new Mutation.Delete(record.key()));
-            counts.merge(scope, 1, Integer::sum);
-          }
-        }
-      }
-    }
-    if (!dryRun && !deletes.isEmpty()) {
-      PurgeCoordinator.commitDeletes(cluster.proposer(), List.of(deletes));
-      log.info("An operator has reset these overrides to the configured values: {}.", counts);
-    }
-    return counts;
   }
 }

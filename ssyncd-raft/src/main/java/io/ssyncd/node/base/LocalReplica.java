@@ -57,6 +57,44 @@ public final class LocalReplica {
     return freshness;
   }
 
+  /**
+   * Determines, through a Raft read barrier, which log entries were committed before this daemon
+   * started. Those entries are only being replayed. Retries until the barrier succeeds. Call after
+   * the log is open.
+   *
+   * @param onCaughtUp called once, on any thread
+   */
+  public void catchUp(Runnable onCaughtUp) {
+    CompletableFuture<Long> barrier;
+    try {
+      barrier = raft.barrier();
+    } catch (RuntimeException e) {
+      barrier = CompletableFuture.failedFuture(e);
+    }
+    var unused =
+        runtime
+            .orTimeout(barrier.copy(), BARRIER_TIMEOUT)
+            .whenComplete(
+                (index, error) -> {
+                  if (error == null) {
+                    barrierIndex = index;
+                    onCaughtUp.run();
+                  } else {
+                    loop.execute(() -> loop.schedule(BARRIER_RETRY, () -> catchUp(onCaughtUp)));
+                  }
+                });
+  }
+
+  /** Returns whether this member has applied the committed log once since its start. */
+  public boolean isCaughtUp() {
+    return barrierIndex != Long.MAX_VALUE;
+  }
+
+  /** Returns whether an entry may be a replayed one. Until the barrier succeeds, any entry may. */
+  public boolean mayBeReplayed(long index) {
+    return index <= barrierIndex;
+  }
+
   /** Returns the temporary copy while it is ahead, and otherwise the replicated state. */
   public TableView lastKnown() {
     TableView loaded = copy.get();
@@ -102,43 +140,5 @@ public final class LocalReplica {
 
   private boolean isObsolete(TableView loaded) {
     return isCaughtUp() || replicated.appliedIndex() >= loaded.appliedIndex();
-  }
-
-  /**
-   * Determines, through a Raft read barrier, which log entries were committed before this daemon
-   * started. Those entries are only being replayed. Retries until the barrier succeeds. Call after
-   * the log is open.
-   *
-   * @param onCaughtUp called once, on any thread
-   */
-  public void catchUp(Runnable onCaughtUp) {
-    CompletableFuture<Long> barrier;
-    try {
-      barrier = raft.barrier();
-    } catch (RuntimeException e) {
-      barrier = CompletableFuture.failedFuture(e);
-    }
-    var unused =
-        runtime
-            .orTimeout(barrier.copy(), BARRIER_TIMEOUT)
-            .whenComplete(
-                (index, error) -> {
-                  if (error == null) {
-                    barrierIndex = index;
-                    onCaughtUp.run();
-                  } else {
-                    loop.execute(() -> loop.schedule(BARRIER_RETRY, () -> catchUp(onCaughtUp)));
-                  }
-                });
-  }
-
-  /** Returns whether this member has applied the committed log once since its start. */
-  public boolean isCaughtUp() {
-    return barrierIndex != Long.MAX_VALUE;
-  }
-
-  /** Returns whether an entry may be a replayed one. Until the barrier succeeds, any entry may. */
-  public boolean mayBeReplayed(long index) {
-    return index <= barrierIndex;
   }
 }

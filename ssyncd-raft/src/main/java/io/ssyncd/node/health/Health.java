@@ -146,6 +146,26 @@ public final class Health {
     return servingRecord;
   }
 
+  /**
+   * Returns this host's readiness to serve clients, without cluster-wide problems ({@link
+   * MemberReadiness#CLUSTER}).
+   */
+  public MemberReadiness localReadiness() {
+    return result.localReadiness();
+  }
+
+  /**
+   * Returns the readiness that this member reports to operators and to the other members, including
+   * cluster-wide problems.
+   */
+  public MemberReadiness reportedReadiness() {
+    CachedReadiness last = result;
+    return runtime.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
+        ? last.reportedReadiness()
+        : last.reportedReadiness()
+            .with(MemberReadiness.DAEMON, Readiness.notReady("the member's main loop is stalled"));
+  }
+
   public List<NodeStatus.ProbeStatus> probeStatuses() {
     return probeMonitor.overview().statuses();
   }
@@ -225,26 +245,6 @@ public final class Health {
   public void stopProbes() {
     probeMonitor.close();
     probes.close();
-  }
-
-  /**
-   * Returns this host's readiness to serve clients, without cluster-wide problems ({@link
-   * MemberReadiness#CLUSTER}).
-   */
-  public MemberReadiness localReadiness() {
-    return result.localReadiness();
-  }
-
-  /**
-   * Returns the readiness that this member reports to operators and to the other members, including
-   * cluster-wide problems.
-   */
-  public MemberReadiness reportedReadiness() {
-    CachedReadiness last = result;
-    return runtime.nanoTime() - last.computedAtNanos() < MAX_AGE.toNanos()
-        ? last.reportedReadiness()
-        : last.reportedReadiness()
-            .with(MemberReadiness.DAEMON, Readiness.notReady("the member's main loop is stalled"));
   }
 
   /** Computes the readiness again. Call it several times a second. */

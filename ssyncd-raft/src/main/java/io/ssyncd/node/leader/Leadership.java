@@ -150,6 +150,28 @@ public final class Leadership {
     return verifiedHandovers;
   }
 
+  public Decision lastDecision() {
+    return last;
+  }
+
+  public Facts.Local localFacts() {
+    return collector.localFacts();
+  }
+
+  /** Returns the best other member that can lead now, or null. */
+  public Facts.@Nullable Peer bestSuccessor() {
+    return policy.bestSuccessor(collector.collectForPlannedHandover());
+  }
+
+  /** Returns how many of the policy's transfers have failed since the start. */
+  public int failedTransferCount() {
+    return failedTransfers.get();
+  }
+
+  public void onShutdown() {
+    stopping = true;
+  }
+
   public void stopHandovers() {
     verifiedHandovers.close();
   }
@@ -383,27 +405,5 @@ public final class Leadership {
                     ? "No other member is better prepared to lead."
                     : decision.betterLeader() + " will take over."));
     found.add(warning);
-  }
-
-  public Decision lastDecision() {
-    return last;
-  }
-
-  public Facts.Local localFacts() {
-    return collector.localFacts();
-  }
-
-  /** Returns the best other member that can lead now, or null. */
-  public Facts.@Nullable Peer bestSuccessor() {
-    return policy.bestSuccessor(collector.collectForPlannedHandover());
-  }
-
-  public void onShutdown() {
-    stopping = true;
-  }
-
-  /** Returns how many of the policy's transfers have failed since the start. */
-  public int failedTransferCount() {
-    return failedTransfers.get();
   }
 }

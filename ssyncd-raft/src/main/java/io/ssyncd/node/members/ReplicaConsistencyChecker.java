@@ -66,7 +66,7 @@ public final class ReplicaConsistencyChecker {
   private final Audience audience;
   private final String self;
 
-  /** An empty file beside the Raft log keeps a restarted member from serving that state again. */
+  /** Exists while a majority contradicts this member's digest, so that a restart remembers it. */
   private final Path outvotedFile;
 
   private final Executor diskThread;
@@ -134,6 +134,10 @@ public final class ReplicaConsistencyChecker {
   /** Returns the comparison of the digests that the members last reported. */
   public DigestReport latestReport() {
     return latestReport;
+  }
+
+  public boolean isOutvoted() {
+    return outvoted;
   }
 
   private DigestReport compareLastReportedDigests(long minLogIndex) {
@@ -232,6 +236,26 @@ public final class ReplicaConsistencyChecker {
       } else {
         log.info("The state of {} agrees with the majority's again.", self);
       }
+    }
+  }
+
+  private void storeOutvoted(boolean value) {
+    try {
+      if (value) {
+        AtomicFile.replace(
+            outvotedFile,
+            outvotedFile.resolveSibling("outvoted.new"),
+            new byte[0],
+            FsyncMode.CONTENT_AND_DIRECTORY);
+      } else {
+        Files.deleteIfExists(outvotedFile);
+      }
+    } catch (IOException e) {
+      log.warn(
+          "Cannot update {}. After a restart, the previous result of the digest comparison applies"
+              + " until this member reaches a majority.",
+          outvotedFile,
+          e);
     }
   }
 
@@ -342,30 +366,6 @@ public final class ReplicaConsistencyChecker {
           loop.schedule(
               tuning.memberStatusInterval().dividedBy(4),
               () -> awaitDigestsFromAllMembers(index, deadlineNanos, done));
-    }
-  }
-
-  public boolean isOutvoted() {
-    return outvoted;
-  }
-
-  private void storeOutvoted(boolean value) {
-    try {
-      if (value) {
-        AtomicFile.replace(
-            outvotedFile,
-            outvotedFile.resolveSibling("outvoted.new"),
-            new byte[0],
-            FsyncMode.CONTENT_AND_DIRECTORY);
-      } else {
-        Files.deleteIfExists(outvotedFile);
-      }
-    } catch (IOException e) {
-      log.warn(
-          "Cannot update {}. After a restart, the previous result of the digest comparison applies"
-              + " until this member reaches a majority.",
-          outvotedFile,
-          e);
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Compares members by their readiness, and logs its changes. Internal API. {@code health.Health}
- * computes the readiness, and members report it outside the Raft log.
+ * Compares members by their readiness. Internal API. {@code health.Health} computes the readiness,
+ * and members report it outside the Raft log.
  */
 @NullMarked
 package io.ssyncd.node.readiness;

@@ -165,6 +165,16 @@ public final class LeaderPromotion {
     return leads;
   }
 
+  /** Returns the queue of active-active proposals, which serves all terms. */
+  ProposalQueue proposalQueue() {
+    return proposals;
+  }
+
+  /** Returns the ingest counters, accumulated over all terms. */
+  IngestCounters ingestCounters() {
+    return ingested;
+  }
+
   /**
    * Aborts the leader's writes immediately if its role or term has changed, without waiting for the
    * node thread. Thread-safe.
@@ -546,16 +556,6 @@ public final class LeaderPromotion {
           to == NodeState.VERIFIED || to == NodeState.WRITING || to == NodeState.DRAINING;
       case DRAINING -> to == NodeState.FOLLOWER || to == NodeState.ELECTED;
     };
-  }
-
-  /** Returns the queue of active-active proposals, which serves all terms. */
-  ProposalQueue proposalQueue() {
-    return proposals;
-  }
-
-  /** Returns the ingest counters, accumulated over all terms. */
-  IngestCounters ingestCounters() {
-    return ingested;
   }
 
   /** Creates the sources and sinks without starting them. Call after the first entry is applied. */

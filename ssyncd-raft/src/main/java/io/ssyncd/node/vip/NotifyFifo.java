@@ -183,10 +183,9 @@ final class NotifyFifo implements AutoCloseable {
             ? "the FIFO does not exist; keepalived creates it at startup if vrrp_notify_fifo is set"
                 + " to this path"
             : String.valueOf(e.getMessage());
-    Warning found =
+    setWarning(
         VipWarning.NOTIFY_FIFO.createWarning(
-            "keepalived notifications cannot be read from " + file + ": " + what + ".");
-    setWarning(found);
+            "keepalived notifications cannot be read from " + file + ": " + what + "."));
   }
 
   private void setWarning(@Nullable Warning next) {

@@ -99,6 +99,12 @@ final class NftReadiness implements ReadinessPoller.Check {
   private final Map<String, LastSuccessfulCheck> compatibleMaps = new HashMap<>();
 
   /**
+   * The map declaration and the digest of its replicated records at the last successful check. The
+   * check is skipped while both stay the same.
+   */
+  private record LastSuccessfulCheck(MapShape map, String digest) {}
+
+  /**
    * @param recentTables this host's xt_recent tables, whose presence shows that a farm has not yet
    *     been migrated from iptables
    */
@@ -162,7 +168,7 @@ final class NftReadiness implements ReadinessPoller.Check {
                     .markedAsIntentional());
       }
     }
-    retainCachedResultsFor(selected.keySet());
+    compatibleMaps.keySet().retainAll(selected.keySet());
     return result;
   }
 
@@ -391,12 +397,6 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
   }
 
-  /**
-   * The map declaration and the digest of its replicated records at the last successful check. The
-   * check is skipped while both stay the same.
-   */
-  private record LastSuccessfulCheck(MapShape map, String digest) {}
-
   /** Checks that a map's type and size fit the replicated records. */
   private Readiness checkMapCanHoldReplicatedElements(MapShape map, TableView table) {
     Scope scope = new Scope(Kind.NFT, map.name());
@@ -418,10 +418,6 @@ final class NftReadiness implements ReadinessPoller.Check {
       compatibleMaps.put(map.name(), inputs);
     }
     return result;
-  }
-
-  private void retainCachedResultsFor(Set<String> maps) {
-    compatibleMaps.keySet().retainAll(maps);
   }
 
   private static Readiness checkElementTypesMatchMap(MapShape map, List<SessionRecord> records) {

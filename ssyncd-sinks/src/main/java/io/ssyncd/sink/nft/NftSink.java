@@ -101,6 +101,37 @@ public final class NftSink implements SessionSink {
     return warnings.all(this::isWarningResolved);
   }
 
+  @Override
+  public boolean isOver(ScopeReport report) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null || report.complete()) {
+      return replicatedState != null;
+    }
+    String map = report.scope().name();
+    long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
+    return scopes.countRecords(map, replicatedState) == 0
+        || report.mismatched() == 0 && report.refused() == missing && findMap(map).isPresent();
+  }
+
+  /**
+   * Checks whether the cause of a warning from an earlier write to an nftables map still exists.
+   * The warning cannot simply stay until the next write, because a follower may not write for
+   * months. An operator may have fixed the cause long before, by clearing the map or loading rules.
+   */
+  private boolean isWarningResolved(String code, String map) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null) {
+      return false;
+    }
+    if (code.equals(UNAVAILABLE)) {
+      return maps.tryQuery(in -> Optional.of(in.all()), Optional.empty()).isPresent();
+    }
+    int count = scopes.countRecords(map, replicatedState);
+    return count == 0
+        || code.equals(MISSING) && findMap(map).isPresent()
+        || code.equals(FULL) && findMap(map).filter(now -> !isNearlyFull(now, count)).isPresent();
+  }
+
   /** Checks for maps that have replicated elements but do not exist on this host. */
   void checkForMissingMaps(TableView replicatedState) {
     missingMapsWarning = warningForMissingMaps(replicatedState, missingMapsWarning);
@@ -481,37 +512,6 @@ public final class NftSink implements SessionSink {
 
   private static boolean isNearlyFull(MapShape map, long elements) {
     return map.size() > 0 && elements * 100 >= (long) map.size() * NEARLY_FULL_PERCENT;
-  }
-
-  /**
-   * Checks whether the cause of a warning from an earlier write to an nftables map still exists.
-   * The warning cannot simply stay until the next write, because a follower may not write for
-   * months. An operator may have fixed the cause long before, by clearing the map or loading rules.
-   */
-  private boolean isWarningResolved(String code, String map) {
-    TableView replicatedState = lastWrittenState;
-    if (replicatedState == null) {
-      return false;
-    }
-    if (code.equals(UNAVAILABLE)) {
-      return maps.tryQuery(in -> Optional.of(in.all()), Optional.empty()).isPresent();
-    }
-    int count = scopes.countRecords(map, replicatedState);
-    return count == 0
-        || code.equals(MISSING) && findMap(map).isPresent()
-        || code.equals(FULL) && findMap(map).filter(now -> !isNearlyFull(now, count)).isPresent();
-  }
-
-  @Override
-  public boolean isOver(ScopeReport report) {
-    TableView replicatedState = lastWrittenState;
-    if (replicatedState == null || report.complete()) {
-      return replicatedState != null;
-    }
-    String map = report.scope().name();
-    long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
-    return scopes.countRecords(map, replicatedState) == 0
-        || report.mismatched() == 0 && report.refused() == missing && findMap(map).isPresent();
   }
 
   /**

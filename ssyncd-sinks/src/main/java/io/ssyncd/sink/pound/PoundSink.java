@@ -109,6 +109,8 @@ public final class PoundSink implements SessionSink {
 
   private volatile @Nullable MissingSessionsWarning missingSessions;
 
+  private record MissingSessionsWarning(Warning warning, long raisedAtNanos) {}
+
   /**
    * Creates a writer of replicated sessions that uses the given connection to Pound.
    *
@@ -576,8 +578,6 @@ public final class PoundSink implements SessionSink {
   SessionRecord correctIfProvisional(HttpSession session, TableView table) {
     return provisional.correct(session, table);
   }
-
-  private record MissingSessionsWarning(Warning warning, long raisedAtNanos) {}
 
   /**
    * Verifies in the background that Pound holds the sessions that a newly elected leader wrote to

@@ -96,6 +96,49 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   }
 
   @Override
+  public boolean isOver(ScopeReport report) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null || report.complete()) {
+      return replicatedState != null;
+    }
+    String table = report.scope().name();
+    if (countEntries(replicatedState, table) == 0) {
+      return true;
+    }
+    long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
+    long full = report.reasons().getOrDefault(Reason.TABLE_FULL, 0L);
+    return report.mismatched() == 0
+        && report.refused() == missing + full
+        && (missing == 0 || tableExists(table) || tables.isElsewhere(table))
+        && (full == 0 || countEntries(replicatedState, table) <= tables.module().room());
+  }
+
+  /**
+   * Checks whether the cause of a warning from an earlier write to an xt_recent table still exists.
+   * The warning cannot simply stay until the next write, because a follower may not write for
+   * months. An operator may have fixed the cause long before, by clearing the table or loading
+   * rules.
+   */
+  private boolean isWarningResolved(String code, String table) {
+    TableView replicatedState = lastWrittenState;
+    if (replicatedState == null) {
+      return false;
+    }
+    if (!(WarningCatalogue.find(code).orElseThrow() instanceof KernelWarning warning)) {
+      return replicatedState.count(Kind.RECENT) == 0;
+    }
+    return switch (warning) {
+      case TABLE_MISSING ->
+          countEntries(replicatedState, table) == 0
+              || tableExists(table)
+              || tables.isElsewhere(table);
+      case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
+      case XT_RECENT_MISSING -> isXtRecentUnneeded(replicatedState) || canListXtRecentTables();
+      default -> replicatedState.count(Kind.RECENT) == 0;
+    };
+  }
+
+  @Override
   public void changed(List<Mutation> mutations) {
     if (mutations.isEmpty()) {
       onClear.run();
@@ -261,49 +304,6 @@ public final class RecentSink implements SessionSink, AutoCloseable {
           .forEach(scope -> names.add(scope.name()));
     }
     return names;
-  }
-
-  /**
-   * Checks whether the cause of a warning from an earlier write to an xt_recent table still exists.
-   * The warning cannot simply stay until the next write, because a follower may not write for
-   * months. An operator may have fixed the cause long before, by clearing the table or loading
-   * rules.
-   */
-  private boolean isWarningResolved(String code, String table) {
-    TableView replicatedState = lastWrittenState;
-    if (replicatedState == null) {
-      return false;
-    }
-    if (!(WarningCatalogue.find(code).orElseThrow() instanceof KernelWarning warning)) {
-      return replicatedState.count(Kind.RECENT) == 0;
-    }
-    return switch (warning) {
-      case TABLE_MISSING ->
-          countEntries(replicatedState, table) == 0
-              || tableExists(table)
-              || tables.isElsewhere(table);
-      case TABLE_LIMIT -> countEntries(replicatedState, table) <= tables.module().room();
-      case XT_RECENT_MISSING -> isXtRecentUnneeded(replicatedState) || canListXtRecentTables();
-      default -> replicatedState.count(Kind.RECENT) == 0;
-    };
-  }
-
-  @Override
-  public boolean isOver(ScopeReport report) {
-    TableView replicatedState = lastWrittenState;
-    if (replicatedState == null || report.complete()) {
-      return replicatedState != null;
-    }
-    String table = report.scope().name();
-    if (countEntries(replicatedState, table) == 0) {
-      return true;
-    }
-    long missing = report.reasons().getOrDefault(Reason.TABLE_MISSING, 0L);
-    long full = report.reasons().getOrDefault(Reason.TABLE_FULL, 0L);
-    return report.mismatched() == 0
-        && report.refused() == missing + full
-        && (missing == 0 || tableExists(table) || tables.isElsewhere(table))
-        && (full == 0 || countEntries(replicatedState, table) <= tables.module().room());
   }
 
   /**

@@ -51,7 +51,7 @@ final class RecentPoller implements Runnable {
   /** The tables that need another full comparison with the replicated state. */
   private final Set<String> tablesToResync = new HashSet<>();
 
-  private final Set<String> present = new TreeSet<>();
+  private final Set<String> existingTables = new TreeSet<>();
 
   private boolean hasPolled;
   private boolean failed;
@@ -170,7 +170,7 @@ final class RecentPoller implements Runnable {
       return 0;
     }
     long most = Math.min(LONGEST_PAUSE_NANOS, tables.config().interval().toNanos());
-    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(present, now, most));
+    return Math.max(PollSchedule.SHORTEST_NANOS, schedule.idle(existingTables, now, most));
   }
 
   /**
@@ -181,7 +181,7 @@ final class RecentPoller implements Runnable {
     try {
       if (resyncWanted) {
         resyncWanted = false;
-        tablesToResync.addAll(present);
+        tablesToResync.addAll(existingTables);
         reporter.resume();
       }
       if (!reporter.isDropped()) {
@@ -204,15 +204,15 @@ final class RecentPoller implements Runnable {
   private void pollTablesThatAreDueForScan() throws InterruptedException {
     hasPolled = true;
     if (refreshTableListIfDue(System.nanoTime())) {
-      scannedTables.retainAll(present);
-      tablesToResync.retainAll(present);
-      schedule.retain(present);
-      health.retain(KernelWarning.TABLE_UNREADABLE.code(), present);
-      health.retain(KernelWarning.TABLE_SLOW.code(), present);
-      health.retain(KernelWarning.TABLE_HITS.code(), present);
+      scannedTables.retainAll(existingTables);
+      tablesToResync.retainAll(existingTables);
+      schedule.retain(existingTables);
+      health.retain(KernelWarning.TABLE_UNREADABLE.code(), existingTables);
+      health.retain(KernelWarning.TABLE_SLOW.code(), existingTables);
+      health.retain(KernelWarning.TABLE_HITS.code(), existingTables);
     }
     boolean unused = consumeEarlyScanRequest();
-    for (String name : List.copyOf(present)) {
+    for (String name : List.copyOf(existingTables)) {
       if (isTableScanDue(name)) {
         lastNestedScanNanos = System.nanoTime();
         scanTable(tables.table(name), () -> interleaveSmallTableScans(name));
@@ -226,7 +226,7 @@ final class RecentPoller implements Runnable {
     newClients = 0;
     latestScanStats = schedule.pace();
     if (!reporter.isStandby()) {
-      deleteExpiredEntriesIfDue(scannedTables, System.nanoTime());
+      deleteExpiredEntriesIfDue(System.nanoTime());
     }
     reporter.confirm();
     writeBackWanted |= restoreNeeded;
@@ -263,7 +263,7 @@ final class RecentPoller implements Runnable {
     lastNestedScanNanos = now;
     earlyScanRequestedDuringScan |= consumeEarlyScanRequest();
     long begin = ProcessorTime.nanos();
-    for (String name : present) {
+    for (String name : existingTables) {
       if (!name.equals(currentTable) && schedule.isCheap(name) && isTableScanDue(name)) {
         try {
           scanTable(tables.table(name), () -> {});
@@ -403,7 +403,7 @@ final class RecentPoller implements Runnable {
     tableListStale = false;
     listedAt = now;
     List<String> names = listTables();
-    boolean changed = names.size() != present.size() || !present.containsAll(names);
+    boolean changed = names.size() != existingTables.size() || !existingTables.containsAll(names);
     if (changed) {
       forgetTablesRemovedFromKernel(names);
       names.forEach(this::trackTableIfNew);
@@ -452,7 +452,7 @@ final class RecentPoller implements Runnable {
   }
 
   private void forgetTablesRemovedFromKernel(List<String> existingTableNames) {
-    Set<String> gone = new TreeSet<>(present);
+    Set<String> gone = new TreeSet<>(existingTables);
     gone.removeAll(existingTableNames);
     for (String name : gone) {
       KernelTable table = tables.table(name);
@@ -475,11 +475,11 @@ final class RecentPoller implements Runnable {
         table.lock().unlock();
       }
     }
-    present.removeAll(gone);
+    existingTables.removeAll(gone);
   }
 
   private void trackTableIfNew(String name) {
-    if (present.add(name) && !firstListing) {
+    if (existingTables.add(name) && !firstListing) {
       int held = reporter.table().counts().getOrDefault(Scope.table(name), 0);
       log.info(
           "The xt_recent table {} has appeared. The replicated state has {} entries for it.",
@@ -499,7 +499,7 @@ final class RecentPoller implements Runnable {
               String name = scope.name();
               if (scope.kind() == Kind.RECENT
                   && tables.selects(name)
-                  && !present.contains(name)
+                  && !existingTables.contains(name)
                   && !tables.isElsewhere(name)) {
                 health.warn(
                     KernelWarning.TABLE_MISSING.code(),
@@ -520,13 +520,13 @@ final class RecentPoller implements Runnable {
    *
    * <p>Only existing tables with a configured entry lifetime are checked, at most once per second.
    */
-  private void deleteExpiredEntriesIfDue(Set<String> tableNames, long nowNanos) {
+  private void deleteExpiredEntriesIfDue(long nowNanos) {
     if (hasCheckedExpiry && nowNanos - expiryCheckedNanos < EXPIRY_INTERVAL_NANOS) {
       return;
     }
     hasCheckedExpiry = true;
     expiryCheckedNanos = nowNanos;
-    for (String name : tableNames) {
+    for (String name : scannedTables) {
       Optional<Duration> persistence = tables.policy(name).persistence();
       if (persistence.isPresent()) {
         deleteExpiredEntriesAbsentFromKernel(tables.table(name), persistence.get());

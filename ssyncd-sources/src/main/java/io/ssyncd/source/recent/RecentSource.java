@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * back to the table, at most once per {@link WriteBack#PAUSE}.
  *
  * <p>If a {@link TablePolicy} sets a lifetime, an expired entry is deleted from the replicated
- * state once the kernel no longer holds it; see {@link RecentPoller}.
+ * state once the kernel no longer holds it.
  */
 public final class RecentSource implements SessionSource {
   private final KernelTables tables;
