@@ -16,6 +16,7 @@ import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.members.StatusMessages;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.io.IOException;
@@ -479,7 +480,7 @@ class VerifiedHandoverTest {
   private static byte[] asOlderRelease(byte[] notice) {
     MemberStatusMessage its = MemberStatusCodec.decode(notice);
     return MemberStatusCodec.encode(
-        new MemberStatusMessage(
+        StatusMessages.ofFirstRelease(
             its.appliedIndex(),
             its.state(),
             its.holdsVip(),

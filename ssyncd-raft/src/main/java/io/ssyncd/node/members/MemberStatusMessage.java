@@ -70,47 +70,6 @@ public record MemberStatusMessage(
     @Nullable Long lastServedMs,
     @Nullable ActiveActive activeActive) {
 
-  /**
-   * Creates the status message of a member that runs ssyncd 1.0.0. That release reports no
-   * readiness, so the readiness is derived from the farm problems in {@code health}.
-   */
-  public MemberStatusMessage(
-      long appliedIndex,
-      NodeState state,
-      boolean holdsVip,
-      boolean servedWithoutQuorum,
-      long startedMs,
-      FarmHealth health,
-      SortedMap<String, String> configurations,
-      long purgedIndex,
-      @Nullable StateDigest stateDigest,
-      Set<Integer> supportedFormats,
-      SortedMap<String, Bytes> maintenance,
-      SortedMap<Integer, Bytes> services) {
-    this(
-        appliedIndex,
-        state,
-        holdsVip,
-        servedWithoutQuorum,
-        startedMs,
-        health,
-        configurations,
-        purgedIndex,
-        stateDigest,
-        supportedFormats,
-        maintenance,
-        services,
-        health.toReadiness(),
-        /* probes= */ null,
-        Set.of(),
-        KeepalivedReport.NONE,
-        null,
-        FaultReport.NONE,
-        /* hasRecords= */ false,
-        /* lastServedMs= */ null,
-        /* activeActive= */ null);
-  }
-
   public MemberStatusMessage {
     supportedFormats = Collections.unmodifiableSet(new TreeSet<>(supportedFormats));
     parts = Collections.unmodifiableSet(new TreeSet<>(parts));

@@ -10,6 +10,7 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.members.StatusMessages;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -54,7 +55,7 @@ class LeaderClockOffsetTest {
   private static ClusterMemberView.MemberInfo member(
       String name, Role role, NodeState state, ClockOffset estimate) {
     MemberStatusMessage statusMessage =
-        new MemberStatusMessage(
+        StatusMessages.ofFirstRelease(
             1,
             state,
             false,

@@ -25,7 +25,7 @@ class MemberStatusCodecTest {
     for (int i = 0; i < Math.min(farms, 40); i++) {
       problems.put("farm-ä-" + i, FarmHealth.FarmProblemType.values()[i % 3]);
     }
-    return new MemberStatusMessage(
+    return StatusMessages.ofFirstRelease(
         1L << 40,
         NodeState.VERIFIED,
         true,
@@ -55,7 +55,7 @@ class MemberStatusCodecTest {
       scopes.put(Scope.table("T" + i), new MarkedScopes.Marked(i, "9f00000000000001"));
     }
     MemberStatusMessage many =
-        new MemberStatusMessage(
+        StatusMessages.ofFirstRelease(
             1,
             NodeState.FOLLOWER,
             false,

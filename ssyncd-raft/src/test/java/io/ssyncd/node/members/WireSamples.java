@@ -270,7 +270,7 @@ public final class WireSamples {
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {
-    return new MemberStatusMessage(
+    return StatusMessages.ofFirstRelease(
         16,
         state,
         true,
@@ -288,7 +288,7 @@ public final class WireSamples {
   private MemberStatusMessage fullNotice() {
     SessionTable table = table();
     MarkedScopes marked = table.marked().orElseThrow();
-    return new MemberStatusMessage(
+    return StatusMessages.ofFirstRelease(
         16,
         NodeState.INGESTING,
         true,
