@@ -700,6 +700,9 @@ public final class LocalTables implements MirroredTables {
       // suspended process makes entries look newer, which would hide a purge.
       long usedMs = old.isEmpty() ? entry.usedMs() : Math.min(entry.usedMs(), old.get(0).usedMs());
       now = new LocalEntry(entry.withUsedMs(usedMs), LocalEntry.Origin.SUSPECT);
+    } else if (before == null && transferred && !misnamed && isLiftedBan(entry)) {
+      // Proposing it again would undo a lift that another balancer made during the reload.
+      now = new LocalEntry(entry, LocalEntry.Origin.VERIFIED);
     } else if (conflicts != null && isChangeOf(before, entry)) {
       // The live update follows the read, and would then show no difference.
       boolean undated = entry.usedMs() == StickEntry.UNKNOWN_TIME;
@@ -724,6 +727,16 @@ public final class LocalTables implements MirroredTables {
     } else if (!withhold(entry) && publisher.onRead(now, releasingChanges)) {
       diverged = true;
     }
+  }
+
+  /** Returns whether the cluster has lifted a ban that it knew from the previous process. */
+  private boolean isLiftedBan(StickEntry read) {
+    LocalEntry last = predecessor == null || written ? null : predecessor.get(read.key());
+    if (proposer == null || last == null || last.isUnreported() || !isCopyOf(last.entry(), read)) {
+      return false;
+    }
+    StickEntry expected = proposer.expected(read);
+    return expected != null && expected.lacksValueOf(read);
   }
 
   private boolean isPurged(StickEntry old) {

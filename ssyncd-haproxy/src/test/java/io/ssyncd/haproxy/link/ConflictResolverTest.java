@@ -315,6 +315,22 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
+  void aReloadDoesNotRestoreABanThatAnotherBalancerLiftedMeanwhile() {
+    StickEntry banned = entry("a", 1, 0).withServerId(1);
+    write(banned);
+    pass(2000);
+    tables.onClosed();
+    commitElsewhere(entry("a", 0, 0));
+    tables = new LocalTables(MemberRuntime.system(), link, tables);
+    tables.define(new TableDefinition(1, SCOPE, LAYOUT));
+
+    tables.onReadEntry(banned);
+
+    assertThat(tables.conflicts.resolve(tables.get(KEY)).describeData()).contains("gpt0=0");
+    assertThat(committed()).contains("gpt0=0");
+  }
+
+  @Test
   void changesWithoutAQuorumAreKeptLocallyAndCommittedInOrder() {
     write(entry("a", 0, 0));
     pass(2000);
