@@ -769,6 +769,14 @@
       </build>
     </profile>
     <profile>
+      <!-- For hundreds of simulated histories, which repay the second compiler tier. With its default
+           inlining, compiling would take a third of the time of 1,000 histories. -->
+      <id>long-simulation</id>
+      <properties>
+        <ssyncd.test.short>-XX:+UseSerialGC -Xmn200m -XX:+UseTransparentHugePages -XX:FreqInlineSize=80 -XX:MaxInlineLevel=5 -XX:InlineSmallCode=1000</ssyncd.test.short>
+      </properties>
+    </profile>
+    <profile>
       <!-- Only the tests tagged `soak`. -->
       <id>soak-tests</id>
       <activation>
