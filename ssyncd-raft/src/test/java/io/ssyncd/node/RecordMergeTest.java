@@ -4,6 +4,8 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.Outcome;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
@@ -14,6 +16,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableListener;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -22,6 +25,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -223,6 +227,33 @@ class RecordMergeTest {
     cluster.farmEndpoint("b").putRecord(onBackend("k", 1, 7));
 
     time.awaitThat(() -> cluster.farmEndpoint("a").count("resync") == 1);
+  }
+
+  @Test
+  void leadersOlderSessionDoesNotReplaceOneThatIsBeingMerged() throws Exception {
+    startLedByA();
+    HttpSession newer = onBackend("k", 1, 9);
+    AtomicBoolean first = new AtomicBoolean(true);
+    cluster
+        .node("a")
+        .onApplied(
+            new TableListener() {
+              @Override
+              public void applied(long index, Entry entry, Outcome outcome) {
+                if (entry instanceof Entry.Batch && first.getAndSet(false)) {
+                  cluster.farmEndpoint("a").putRecord(onBackend("k", 0, 5));
+                }
+              }
+
+              @Override
+              public void restored(long index) {}
+            });
+
+    cluster.farmEndpoint("b").putRecord(newer);
+    time.runFor(TestCluster.SETTLE_TIME);
+
+    assertThat(first).isFalse();
+    assertThat(replicatedSession("c", "k")).isEqualTo(newer);
   }
 
   /** NAT rules keep serving clients whose ARP cache still points to the former VIP holder. */

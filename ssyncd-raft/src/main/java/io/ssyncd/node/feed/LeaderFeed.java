@@ -11,11 +11,11 @@ import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.ClockChangeTimestampConverter;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.IngestBatcher;
+import io.ssyncd.node.peer.ProposingEndpoint;
 import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
@@ -359,12 +359,13 @@ public final class LeaderFeed {
   /**
    * Handles forwarded records that replaced the backends of replicated sessions. Not every use is
    * replicated, so the local session may be newer still. It is then not overwritten, and must be
-   * replicated again. HAProxy's sink does that itself, because its resync reads all tables.
+   * replicated again. An endpoint that resolves conflicts between balancers does that itself.
    */
   void onSessionsMoved(List<SessionRecord> moves) {
-    if (feed().kind() != Kind.HAPROXY
+    if (!(local.clusterAwareEndpoint() instanceof ProposingEndpoint)
         && Lists.any(moves, each -> feed().covers(each.key().scope()))) {
-      delayedResync.runWithin(RESYNC_DELAY);
+      // A resync takes microseconds per record, so this limits its share of the CPU time.
+      delayedResync.runWithin(RESYNC_DELAY.plusMillis(localTimeTable.count(feed().kind()) / 20));
     }
   }
 

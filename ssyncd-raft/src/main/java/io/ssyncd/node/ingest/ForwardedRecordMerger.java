@@ -98,6 +98,25 @@ public final class ForwardedRecordMerger {
    *     does not support these records yet
    */
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
+    return commit(records)
+        .thenCompose(
+            committed ->
+                committed
+                    ? commitAgainIfReplaced(records)
+                    : CompletableFuture.completedFuture(false));
+  }
+
+  /**
+   * A new leader replicates its existing sessions. An older one with another backend can thus
+   * replace a merged record, in the same batch or in the next.
+   */
+  private CompletableFuture<Boolean> commitAgainIfReplaced(List<SessionRecord> records) {
+    return ingest
+        .afterNextBatch()
+        .thenCompose(unused -> commit(Lists.filter(filterMoves(records), this::shouldMerge)));
+  }
+
+  private CompletableFuture<Boolean> commit(List<SessionRecord> records) {
     long refusedBefore = counters.refusedRecordCount();
     for (SessionRecord record : records) {
       if (!isSupportedByAllMembers(record) || !intake.enqueueIfNewer(new Mutation.Put(record))) {

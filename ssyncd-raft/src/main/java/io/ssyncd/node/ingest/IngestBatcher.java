@@ -24,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -94,7 +95,7 @@ public final class IngestBatcher {
     }
   }
 
-  private record DrainRequest(FeedIntake intake, CompletableFuture<Void> done) {}
+  private record DrainRequest(BooleanSupplier isDrained, CompletableFuture<Void> done) {}
 
   /**
    * Creates the batcher for one leader term. Call after the leader's first log entry (OPEN) has
@@ -209,9 +210,25 @@ public final class IngestBatcher {
     CompletableFuture<Void> done = new CompletableFuture<>();
     thread.execute(
         () -> {
-          drains.add(new DrainRequest(intake, done));
+          drains.add(new DrainRequest(() -> isDrained(intake), done));
           // Propose now instead of waiting out the pause between batches, because a leadership
           // handover may be waiting for this queue to empty.
+          proposeNextBatch();
+          completeQueueDrainFutures();
+        });
+    return done;
+  }
+
+  /**
+   * Completes when the next batch is committed, no change is pending, or ingest has ended.
+   * Thread-safe.
+   */
+  CompletableFuture<Void> afterNextBatch() {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    thread.execute(
+        () -> {
+          long last = sequence;
+          drains.add(new DrainRequest(() -> sequence > last || currentBatch == null, done));
           proposeNextBatch();
           completeQueueDrainFutures();
         });
@@ -418,14 +435,12 @@ public final class IngestBatcher {
   }
 
   private void completeQueueDrainFutures() {
-    InFlightBatch now = currentBatch;
     drains.removeIf(
-        drain -> {
-          boolean idle =
-              ended
-                  || drain.intake().isEmpty()
-                      && (now == null || !now.sourceQueues().contains(drain.intake()));
-          return idle && drain.done().complete(null);
-        });
+        drain -> (ended || drain.isDrained().getAsBoolean()) && drain.done().complete(null));
+  }
+
+  private boolean isDrained(FeedIntake intake) {
+    return intake.isEmpty()
+        && (currentBatch == null || !currentBatch.sourceQueues().contains(intake));
   }
 }

@@ -44,6 +44,9 @@ public final class RecordMergeCoordinator implements TableListener {
    */
   private static final Duration NEVER = Duration.ofDays(365 * 100);
 
+  /** Three idle ticks. A longer gap means that the daemon was paused. */
+  private static final Duration MAX_TICK_GAP = Duration.ofMillis(1500);
+
   private static final Duration VIP_POLL_PAUSE = Duration.ofMillis(100);
 
   /**
@@ -71,11 +74,7 @@ public final class RecordMergeCoordinator implements TableListener {
   private final SortedMap<Feed, RecordForwarder> forwarders = new ConcurrentSkipListMap<>();
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
   private volatile boolean heldVipAtLastTick;
-
-  /**
-   * When a tick first found the VIP gone. The last tick with the VIP would be too early, because
-   * the proxy keeps serving while the daemon is paused.
-   */
+  private volatile @Nullable Long lastTickNanos;
   private volatile @Nullable Long vipLeftNanos;
 
   /**
@@ -141,11 +140,12 @@ public final class RecordMergeCoordinator implements TableListener {
    * several times a second, and when the VIP or the Raft role changes.
    */
   public void tick(List<LocalFeed> feeds) {
-    boolean holdsVip = cluster.mayHoldVip();
-    if (heldVipAtLastTick && !holdsVip) {
+
+    if (mayHaveHeldVipSinceLastTick()) {
       vipLeftNanos = runtime.nanoTime();
     }
-    heldVipAtLastTick = holdsVip;
+    heldVipAtLastTick = cluster.mayHoldVip();
+    lastTickNanos = runtime.nanoTime();
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
         local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
@@ -178,8 +178,15 @@ public final class RecordMergeCoordinator implements TableListener {
     }
   }
 
+  /** The proxy keeps serving while the daemon is paused, and the VIP can come and go meanwhile. */
+  private boolean mayHaveHeldVipSinceLastTick() {
+    Long last = lastTickNanos;
+    return heldVipAtLastTick
+        || (last != null && runtime.nanoTime() - last > MAX_TICK_GAP.toNanos());
+  }
+
   private Duration timeSinceThisHostHeldVip() {
-    if (cluster.mayHoldVip() || heldVipAtLastTick) {
+    if (cluster.mayHoldVip() || mayHaveHeldVipSinceLastTick()) {
       return Duration.ZERO;
     }
     Long left = vipLeftNanos;

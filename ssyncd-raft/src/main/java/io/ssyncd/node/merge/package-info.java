@@ -12,7 +12,8 @@
  *       maps while it holds the VIP or replicates as the leader, and for 15 s afterwards.
  *   <li>Filter: a follower forwards a proxy's session only if the session was used while the
  *       follower held the VIP. This excludes sessions that health checks create on a standby. A
- *       follower that cannot tell whether it holds the VIP forwards every session that is used.
+ *       follower that cannot tell whether it holds the VIP forwards every session that is used, as
+ *       it does for the time in which its daemon was paused.
  *   <li>Queue: the follower queues up to 262,144 records and 48 MiB in memory per farm, table or
  *       map.
  * </ul>

@@ -43,6 +43,9 @@ final class Oracle {
   /** The status shows a fault after this time. */
   private static final long DETECTION_NANOS = Duration.ofSeconds(4).toNanos();
 
+  /** A member that has just returned writes its backlog within this time. */
+  private static final long BACKLOG_NANOS = Duration.ofSeconds(2).toNanos();
+
   private static final long NEVER = Long.MAX_VALUE / 2;
 
   /** A broken guarantee. */
@@ -324,7 +327,10 @@ final class Oracle {
           site.nanos() - lastWorked[host.index] < DETECTION_NANOS,
           -1,
           "The status of " + asked + " exits with 0, although " + host + " has a lasting fault.");
-      if (host.proxyRuns && site.nanos() - host.proxyChangedNanos >= DETECTION_NANOS) {
+      // readiness.md: a standby with a backlog of up to a second is ready.
+      if (host.proxyRuns
+          && site.nanos() - host.proxyChangedNanos >= DETECTION_NANOS
+          && site.nanos() - workingSince[host.index] >= BACKLOG_NANOS) {
         requireSessions(host, CATCH_UP_NANOS, "is ready in the status of " + asked);
       }
     }
