@@ -83,26 +83,20 @@ public final class NodeEventDispatcher
     parts.replication.advancePromotion(now);
     parts.health.recompute();
     parts.leadership.tick();
-    parts.reporting.recordVipLocation(now);
     parts.replication.resyncIfNeeded();
     parts.leadership.restoreLocalReplicaIfNeeded(now);
     parts.cluster.recordFreshness(now);
     parts.replication.exchangeRecordsWithLeader(now);
-    parts.reporting.notifyIfQuorumChanged(now);
-    parts.reporting.updateLeaderChangeHistory(now);
+    parts.reporting.tick(now);
   }
 
   private void refreshClusterViewAndPublishStatus() {
     parts.cluster.refreshMembers();
-    parts.replication.updateClockOffsets();
-    parts.reporting.logMembershipChanges();
-    boolean leads = parts.replication.isLeader();
-    parts.replication.refreshFeeds(leads);
+    parts.replication.refresh();
     // The preceding tick has just computed the readiness. An outdated report could make a faulty
     // leader hand over to this member, although this member has the same fault.
-    parts.reporting.publish();
-    parts.reporting.logReadinessChanges();
-    parts.cluster.checkConsistency(leads);
+    parts.reporting.refresh();
+    parts.cluster.checkConsistency(parts.replication.isLeader());
     parts.commands.tick();
   }
 
@@ -196,9 +190,7 @@ public final class NodeEventDispatcher
   /** Notifies the listeners, keepalived and the other members of a new promotion state. */
   void onPromotionStateChanged() {
     leaveIdleState();
-    parts.replication.rememberIfLeader();
-    parts.reporting.notifyIfStateChanged();
-    parts.reporting.updateLeaderChangeHistory(context.raft().status());
+    parts.reporting.onPromotionStateChanged();
     parts.health.recompute();
     parts.leadership.tick();
     parts.reporting.publish();

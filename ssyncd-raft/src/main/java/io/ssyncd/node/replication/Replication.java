@@ -1,6 +1,5 @@
 package io.ssyncd.node.replication;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
@@ -14,6 +13,7 @@ import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.cluster.Cluster;
+import io.ssyncd.node.feed.EndpointRequestRouter;
 import io.ssyncd.node.feed.FollowerTrafficDetector;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
@@ -28,24 +28,17 @@ import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.merge.ProposalRouter;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
-import io.ssyncd.node.peer.ClusterAwareEndpoint;
-import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.Kind;
-import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,7 +47,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Replication implements LocalFeedRegistry.FeedStartStopListener {
   private static final Duration FEED_REOPEN_INTERVAL = Duration.ofSeconds(30);
-  private static final int ENDPOINT_HEADER_BYTES = 2;
 
   private final RecordLimiter limits;
   private final LocalFeedRegistry feeds;
@@ -63,6 +55,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
   private final StandbySyncScheduler standbySync;
   private final RecordMergeCoordinator merge;
   private final ProposalRouter proposals;
+  private final EndpointRequestRouter endpointRequests;
   private final FollowerTrafficDetector followerTraffic;
   private final MemberContext context;
   private final Cluster cluster;
@@ -98,7 +91,16 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     clockOffset = new LeaderClockOffset(runtime.hostClock(), this::compareAllRecordsAgain);
     LongSupplier aheadMs = clockOffset::leaderClockAheadOfLocalMs;
     promotion =
-        new LeaderPromotion(context, cluster, limits, feeds, clockOffset, onPromotionStateChanged);
+        new LeaderPromotion(
+            context,
+            cluster,
+            limits,
+            feeds,
+            clockOffset,
+            () -> {
+              rememberIfLeader();
+              onPromotionStateChanged.run();
+            });
     standbySync =
         new StandbySyncScheduler(
             runtime,
@@ -111,6 +113,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     merge =
         new RecordMergeCoordinator(context, cluster, aheadMs, promotion::leaderFeedsOfCurrentTerm);
     proposals = new ProposalRouter(context, cluster, aheadMs, feeds, promotion.proposalQueue());
+    endpointRequests = new EndpointRequestRouter(context, feeds);
     followerTraffic = new FollowerTrafficDetector(runtime);
     warnings.addAll(Section.FEEDS, feeds::warnings);
     warnings.add(Section.FEED_LIMIT, feeds::tooManyFeedsWarning);
@@ -166,7 +169,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     context.table().onApplied(merge);
     context.table().onApplied(promotion.proposalQueue());
     handlers.put(MemberRequest.PROPOSE_RECORDS, proposals::answer);
-    handlers.put(MemberRequest.CALL_ENDPOINT, this::callEndpoint);
+    handlers.put(MemberRequest.CALL_ENDPOINT, endpointRequests::answer);
     handlers.put(MemberRequest.FORWARD_RECORDS, merge::answer);
   }
 
@@ -207,10 +210,6 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     }
   }
 
-  public void updateClockOffsets() {
-    clockOffset.updateClockOffsetEstimates(cluster.members().listMembers(), context.name());
-  }
-
   /** Stops reading local changes. The future completes when the queued ones are committed. */
   public CompletableFuture<Void> stopIngest() {
     promotion.stopIngest();
@@ -231,7 +230,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
   public void onOpened(LocalFeed feed) {
     proposals.onOpened(feed);
     merge.addForwarderIfSupported(feed);
-    connectToPeers(feed);
+    endpointRequests.onOpened(feed);
     LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
     if (leading != null) {
       leading.add(feed);
@@ -261,7 +260,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
    * Call after each change of the promotion state, because a periodic check could miss a very short
    * term.
    */
-  public void rememberIfLeader() {
+  private void rememberIfLeader() {
     if (promotion.isLeader()) {
       lastLeader = context.name();
     }
@@ -293,8 +292,10 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     context.raft().setAnnounceEveryCommit(standbySync.writesAnyFeedOnCommit());
   }
 
-  /** Updates the feeds' warnings, and passes the leader's latest status message to the feeds. */
-  public void refreshFeeds(boolean leads) {
+  /** Updates the clock offsets and the feeds from the members' latest status messages. */
+  public void refresh() {
+    clockOffset.updateClockOffsetEstimates(cluster.members().listMembers(), context.name());
+    boolean leads = promotion.isLeader();
     followerTraffic.sampleTrafficAndUpdateWarning(leads, feeds.allFeeds());
     clearObsoleteWriteFailureWarnings(context.raft().status().leader());
     if (!leads) {
@@ -351,80 +352,6 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
           local.invokeEndpoint(endpoint -> endpoint.setLeaderProxyConfigDigest(digest));
         }
       }
-    }
-  }
-
-  /** Gives a newly opened endpoint access to the other members, if it needs that. */
-  private void connectToPeers(LocalFeed local) {
-    local.invokeEndpoint(
-        endpoint -> {
-          if (endpoint instanceof ClusterAwareEndpoint aware) {
-            aware.setPeers(new Peers(local.feed().kind()));
-          }
-        });
-  }
-
-  /**
-   * Carries requests between the {@link ClusterAwareEndpoint}s of different members. A request is
-   * {@code 126 | kind's code u8 | payload}. Thread-safe.
-   *
-   * <p>Handles {@link MemberRequest#CALL_ENDPOINT}.
-   */
-  private CompletableFuture<byte[]> callEndpoint(String member, byte[] request) {
-    byte[] payload = Arrays.copyOfRange(request, ENDPOINT_HEADER_BYTES, request.length);
-    for (LocalFeed local : feeds.allFeeds()) {
-      ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
-      if (endpoint != null && local.feed().kind().code() == request[1]) {
-        return endpoint.respondAsync(member, payload);
-      }
-    }
-    return CompletableFuture.completedFuture(new byte[0]);
-  }
-
-  private final class Peers implements PeerEndpoints {
-    private final Kind kind;
-
-    Peers(Kind kind) {
-      this.kind = kind;
-    }
-
-    @Override
-    public Set<String> reachableBalancers() {
-      return context.raft().members().stream()
-          .filter(
-              member ->
-                  member.reachable() && !member.witness() && !member.name().equals(context.name()))
-          .map(LogMember::name)
-          .collect(Collectors.toSet());
-    }
-
-    @Override
-    public List<ClusterAwareEndpoint> localEndpoints() {
-      return feeds.clusterAwareEndpoints();
-    }
-
-    @Override
-    public boolean isLeader() {
-      return context.raft().status().role() == Role.LEADER;
-    }
-
-    @Override
-    public @Nullable String leader() {
-      return context.raft().status().leader();
-    }
-
-    @Override
-    public CompletableFuture<byte[]> request(String member, byte[] request) {
-      ByteBuffer bytes = ByteBuffer.allocate(ENDPOINT_HEADER_BYTES + request.length);
-      return context
-          .raft()
-          .ask(
-              member,
-              bytes
-                  .put(MemberRequest.CALL_ENDPOINT.tag())
-                  .put((byte) kind.code())
-                  .put(request)
-                  .array());
     }
   }
 }

@@ -133,7 +133,25 @@ public final class Reporting {
     haltWarning = ClusterWarning.HALTED.createWarning(reason);
   }
 
-  public void recordVipLocation(LogStatus now) {
+  public void tick(LogStatus now) {
+    recordVipLocation(now);
+    notifyIfQuorumChanged(now);
+    updateLeaderChangeHistory(now);
+  }
+
+  /** Publishes the status message, and logs the changes of the membership and of readiness. */
+  public void refresh() {
+    logMembershipChanges();
+    publish();
+    registry.logReadinessChanges(cluster.members().readinessByMember(health.reportedReadiness()));
+  }
+
+  public void onPromotionStateChanged() {
+    notifyIfStateChanged();
+    updateLeaderChangeHistory(context.raft().status());
+  }
+
+  private void recordVipLocation(LogStatus now) {
     // A killed keepalived leaves the address on the interface, although traffic goes elsewhere.
     boolean here = cluster.holdsVip() && !cluster.vipMonitor().isKeepalivedUnexpectedlyStopped();
     boolean leads = context.name().equals(now.leader());
@@ -143,19 +161,15 @@ public final class Reporting {
     vipFlaps.record(here, followedLeader, context.runtime().nanoTime());
   }
 
-  public void updateLeaderChangeHistory(LogStatus now) {
+  private void updateLeaderChangeHistory(LogStatus now) {
     leaders.updateFromRaftStatus(
         now,
         leader ->
             leader.equals(context.name()) ? replication.state() : cluster.members().state(leader));
   }
 
-  public void logReadinessChanges() {
-    registry.logReadinessChanges(cluster.members().readinessByMember(health.reportedReadiness()));
-  }
-
   /** Logs membership problems once per change. The status output shows them continuously. */
-  public void logMembershipChanges() {
+  private void logMembershipChanges() {
     StringJoiner now = new StringJoiner("; ");
     Optional.ofNullable(context.raft().outside()).ifPresent(now::add);
     membershipMismatchWarning().map(Warning::text).ifPresent(now::add);
@@ -199,7 +213,7 @@ public final class Reporting {
    * lasted for {@link #quorumGracePeriod}, which an election does not. Call this method at a much
    * shorter interval.
    */
-  public void notifyIfQuorumChanged(LogStatus current) {
+  private void notifyIfQuorumChanged(LogStatus current) {
     long now = context.runtime().nanoTime();
     if (current.quorum()) {
       quorumGracePeriod.restart(now);

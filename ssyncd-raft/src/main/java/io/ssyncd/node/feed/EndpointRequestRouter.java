@@ -1,0 +1,100 @@
+package io.ssyncd.node.feed;
+
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.session.Kind;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Carries requests between the {@link ClusterAwareEndpoint}s of different members. A request is
+ * {@code 126 | kind's code u8 | payload}. Thread-safe.
+ */
+public final class EndpointRequestRouter {
+  private static final int HEADER_BYTES = 2;
+
+  private final String self;
+  private final ReplicatedLog raft;
+  private final LocalFeedRegistry feeds;
+
+  public EndpointRequestRouter(MemberContext context, LocalFeedRegistry feeds) {
+    this.self = context.name();
+    this.raft = context.raft();
+    this.feeds = feeds;
+  }
+
+  /** Gives a newly opened endpoint access to the other members, if it needs that. */
+  public void onOpened(LocalFeed local) {
+    local.invokeEndpoint(
+        endpoint -> {
+          if (endpoint instanceof ClusterAwareEndpoint aware) {
+            aware.setPeers(new Peers(local.feed().kind()));
+          }
+        });
+  }
+
+  /** Handles {@link MemberRequest#CALL_ENDPOINT}. */
+  public CompletableFuture<byte[]> answer(String member, byte[] request) {
+    byte[] payload = Arrays.copyOfRange(request, HEADER_BYTES, request.length);
+    for (LocalFeed local : feeds.allFeeds()) {
+      ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
+      if (endpoint != null && local.feed().kind().code() == request[1]) {
+        return endpoint.respondAsync(member, payload);
+      }
+    }
+    return CompletableFuture.completedFuture(new byte[0]);
+  }
+
+  private final class Peers implements PeerEndpoints {
+    private final Kind kind;
+
+    Peers(Kind kind) {
+      this.kind = kind;
+    }
+
+    @Override
+    public Set<String> reachableBalancers() {
+      return raft.members().stream()
+          .filter(member -> member.reachable() && !member.witness() && !member.name().equals(self))
+          .map(LogMember::name)
+          .collect(Collectors.toSet());
+    }
+
+    @Override
+    public List<ClusterAwareEndpoint> localEndpoints() {
+      return feeds.clusterAwareEndpoints();
+    }
+
+    @Override
+    public boolean isLeader() {
+      return raft.status().role() == Role.LEADER;
+    }
+
+    @Override
+    public @Nullable String leader() {
+      return raft.status().leader();
+    }
+
+    @Override
+    public CompletableFuture<byte[]> request(String member, byte[] request) {
+      ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + request.length);
+      return raft.ask(
+          member,
+          bytes
+              .put(MemberRequest.CALL_ENDPOINT.tag())
+              .put((byte) kind.code())
+              .put(request)
+              .array());
+    }
+  }
+}
