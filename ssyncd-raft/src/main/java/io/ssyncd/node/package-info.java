@@ -26,9 +26,8 @@
  * which supplies clocks, threads and random IDs, and {@code base}.
  *
  * <p>All promotion and feed state is confined to the thread {@code ssyncd-node-NAME}, which never
- * blocks. One further thread encodes and proposes batches, one queries the operating system, and
- * each sink has one while it is written. The Raft log's threads only fence writes and pass tasks to
- * the node's thread.
+ * blocks. Each part's package names its other threads. The Raft log's threads apply entries, record
+ * the changed keys, fence writes and pass tasks to the node thread.
  *
  * <h2>Periodic work</h2>
  *
@@ -40,7 +39,7 @@
  * <ul>
  *   <li>The leader's heartbeat, and the checks of its lease and for overdue heartbeats: {@code
  *       cluster.heartbeat}, and a fifth of {@code cluster.election-timeout}.
- *   <li>The checks for a stalled election and a stalled main loop: 250 ms.
+ *   <li>The checks for a stalled election and a stalled node thread: 250 ms.
  *   <li>The checks of Pound, the VIP, the free disk space and the other members: 400 to 500 ms.
  *   <li>An {@code fdatasync} of the unchanged log, which writes no data but fails or blocks if the
  *       disk does, and a check for a frozen file system: 2 s. A one-member cluster omits it.

@@ -82,9 +82,7 @@
  * leaves the records unchanged.
  *
  * <p>A restore keeps the current value of every record that changed after the snapshot file was
- * saved. All other records are replaced by the file's contents. The file's {@code clear} and {@code
- * purge} times are added to the cluster's. The leader then writes the restored records to its
- * proxies and kernel, as it does after an election.
+ * saved. All other records are replaced by the file's contents.
  *
  * <h2>Writing without a quorum</h2>
  *

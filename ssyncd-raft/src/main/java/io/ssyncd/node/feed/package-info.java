@@ -3,9 +3,9 @@
  * followers. A feed is one farm, or the group of all tables or all maps. Internal API. Start with
  * {@link LocalFeedRegistry}.
  *
- * <p>A follower writes changed records about once per second (standby sync). Once per minute, it
- * also compares its proxies and kernel with the replicated records that have not changed. If its
- * Pound serves no clients, the follower writes at full speed to be ready for a failover sooner.
+ * <p>By default, a follower writes changes to HAProxy on commit, and to other feeds about once per
+ * second (standby sync). Once per minute, it also compares the unchanged records. If its Pound
+ * serves no clients, it writes at full speed to be ready for a failover sooner.
  *
  * <p>Reading all sessions of a large farm back from Pound (a dump) would delay a failover. Above
  * 20,000 sessions, a standby therefore requests a dump in only two cases: after it has filled a
