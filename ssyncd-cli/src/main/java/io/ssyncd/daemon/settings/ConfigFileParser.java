@@ -137,6 +137,9 @@ public final class ConfigFileParser {
    * names from the message.
    */
   private static String simplifyParserMessage(String message) {
+    if (message.indexOf('\0') >= 0) {
+      return "the line contains a NUL character; remove it";
+    }
     return message
         .replace(
             "expecting a close parentheses ')' here, not: end of file",

@@ -80,6 +80,13 @@ class SettingsEncodingTest {
   }
 
   @Test
+  void namesTrailingNulCharactersAsTheCause() throws Exception {
+    Path bad = file("ssyncd.node = lb1\n\0\0\0", StandardCharsets.UTF_8);
+
+    assertThatThrownBy(() -> SettingsFile.read(bad)).hasMessageContaining("contains a NUL");
+  }
+
+  @Test
   void nulCharacterInAnIncludeIsAnError() throws Exception {
     Path bad = file(TEXT.replace("members", "\\u0000"), StandardCharsets.UTF_16LE);
 
