@@ -382,11 +382,11 @@ public final class History {
         });
   }
 
-  /** Keeps the faults, the concerned client's events, and the log messages of the last seconds. */
+  /** Keeps the faults, the concerned client's events, and the last log messages. */
   private AssertionError describe(long seed, AssertionError error) {
     Throwable cause = error.getCause() == null ? error : error.getCause();
     int client = cause instanceof Oracle.Violation violation ? violation.client : -1;
-    long recentNanos = site.nanos() - Duration.ofSeconds(3).toNanos();
+    long recentNanos = trace.startOfLastMessages(15);
     List<String> lines =
         trace.lines(
             line ->

@@ -65,6 +65,11 @@ final class Trace implements AutoCloseable {
     return lines.stream().filter(filter).map(Line::toString).toList();
   }
 
+  long startOfLastMessages(int count) {
+    List<Line> logged = lines.stream().filter(Line::logged).toList();
+    return logged.size() <= count ? 0 : logged.get(logged.size() - count).nanos();
+  }
+
   private void onLogged(String member, Level level, FormattingTuple message) {
     String text = message.getMessage().replace(directory, "");
     lines.add(new Line(simulator.nanos(), member, text, -1, /* logged= */ true));
