@@ -20,7 +20,6 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.history.Aliases;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
-import io.ssyncd.node.leader.LocalReplicaRestorer;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
@@ -140,7 +139,7 @@ public final class OperatorCommands {
   }
 
   /** Operators share the writer with the automatic restore without a quorum. */
-  public LocalReplicaRestorer.ReplicaWriter writer() {
+  public WriteCommandExecutor writer() {
     return writes;
   }
 

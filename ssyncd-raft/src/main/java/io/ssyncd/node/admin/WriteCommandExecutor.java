@@ -17,7 +17,6 @@ import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.FeedWriter;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.leader.LocalReplicaRestorer;
 import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.TaskQueue;
@@ -47,7 +46,7 @@ import org.slf4j.LoggerFactory;
  * follower, the write continues through a leader change, because it changes only this host. The
  * report then mentions the leader change.
  */
-final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaWriter {
+public final class WriteCommandExecutor {
   private static final Logger log = LoggerFactory.getLogger(WriteCommandExecutor.class);
 
   private final MemberRuntime runtime;
@@ -91,12 +90,12 @@ final class WriteCommandExecutor implements LocalReplicaRestorer.ReplicaWriter {
     this.onLastKnownWritten = onLastKnownWritten;
   }
 
-  @Override
+  /** Executes the request on another thread. A full restore raises the track file value. */
   public CompletableFuture<WriteReport> write(WriteRequest request) {
     return submit(request, onLastKnownWritten);
   }
 
-  @Override
+  /** Like {@link #write}, but never raises the track file value, so it cannot attract the VIP. */
   public CompletableFuture<WriteReport> writeWithoutClaimingVip(WriteRequest request) {
     return submit(request, () -> {});
   }

@@ -7,6 +7,7 @@ import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.cluster.Cluster;
@@ -83,7 +84,7 @@ public final class Leadership {
       Cluster cluster,
       Replication replication,
       Health health,
-      LocalReplicaRestorer.ReplicaWriter writes,
+      WriteCommandExecutor writes,
       Runnable onTrialChanged) {
     MemberRuntime runtime = context.runtime();
     NodeConfig config = context.config();

@@ -4,6 +4,7 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.WriteReport;
 import io.ssyncd.node.WriteRequest;
+import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -53,7 +54,7 @@ public final class LocalReplicaRestorer {
   private final List<Kind> writtenKinds;
   private final NodeLoop loop;
   private final LocalFeedRegistry feeds;
-  private final ReplicaWriter writes;
+  private final WriteCommandExecutor writes;
   private final Backoff retry;
 
   /** The current outage, or null while there is a quorum. */
@@ -62,15 +63,6 @@ public final class LocalReplicaRestorer {
   private int writesInFlight;
   private boolean restored;
   private boolean hadQuorum;
-
-  /** Writes the local replica on another thread. */
-  public interface ReplicaWriter {
-    /** Executes the request. A full restore raises the track file value. */
-    CompletableFuture<WriteReport> write(WriteRequest request);
-
-    /** Like {@link #write}, but never raises the track file value, so it cannot attract the VIP. */
-    CompletableFuture<WriteReport> writeWithoutClaimingVip(WriteRequest request);
-  }
 
   private static final class Outage {
     final long startNanos;
@@ -90,7 +82,7 @@ public final class LocalReplicaRestorer {
   }
 
   public LocalReplicaRestorer(
-      MemberContext context, LocalFeedRegistry feeds, ReplicaWriter writes) {
+      MemberContext context, LocalFeedRegistry feeds, WriteCommandExecutor writes) {
     this.runtime = context.runtime();
     NodeConfig.Promotion promotion = context.config().promotion();
     this.deadlineNanos = promotion.deadline().toNanos();

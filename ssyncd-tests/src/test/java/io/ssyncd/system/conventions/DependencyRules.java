@@ -101,8 +101,8 @@ final class DependencyRules {
           "io.ssyncd.node.merge",
           "io.ssyncd.node.replication",
           "io.ssyncd.node.health",
-          "io.ssyncd.node.leader",
           "io.ssyncd.node.admin",
+          "io.ssyncd.node.leader",
           "io.ssyncd.node.status",
           "io.ssyncd.node.lifecycle");
 
