@@ -9,7 +9,86 @@ import java.util.List;
 /**
  * Describes one kind of overrides. The code that replicates them knows nothing else about a kind.
  */
-public abstract sealed class OverrideKind permits ServerOverrides, MapOverrides {
+public enum OverrideKind {
+  /** The administrative states and weights of servers. A scope is a backend. */
+  SERVERS(Kind.HAPROXY_SERVER, "server-states") {
+    @Override
+    public String settingHelpText() {
+      return "Lists glob patterns for the backends in which maintenance, drain and weight that an"
+          + " operator sets on any balancer apply on all balancers, and survive reloads. It"
+          + " needs haproxy.admin-socket. A wildcard leaves out servers at sockets or loopback"
+          + " addresses, and the backends in haproxy.per-host-addresses.";
+    }
+
+    @Override
+    public boolean allowsBlanksInNames() {
+      return false;
+    }
+
+    @Override
+    RuntimeState newState(
+        MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession) {
+      return new ServerStates(config, succession);
+    }
+
+    @Override
+    Fields describeKey(String key) {
+      int blank = key.lastIndexOf(' ');
+      return blank > 0
+          ? Fields.of(
+              "key", key, "server", key.substring(0, blank), "setting", key.substring(blank + 1))
+          : Fields.of("key", key);
+    }
+
+    @Override
+    List<Figure> figures(int size) {
+      return List.of(
+          Figure.gauge(
+              "haproxy_watched_servers",
+              "Servers in the backends that haproxy.server-states selects.",
+              size));
+    }
+  },
+
+  /** The entries of maps and ACLs. A scope is a file. */
+  MAPS(Kind.HAPROXY_MAP, "maps") {
+    @Override
+    public String settingHelpText() {
+      return "Lists glob patterns for the map and ACL files, named as in haproxy.cfg, in which"
+          + " run-time changes apply on all balancers, and survive reloads. It needs"
+          + " haproxy.admin-socket.";
+    }
+
+    @Override
+    public boolean allowsBlanksInNames() {
+      return true;
+    }
+
+    @Override
+    RuntimeState newState(
+        MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession) {
+      return new MapStates(runtime, config.selection(), succession);
+    }
+
+    @Override
+    Fields describeKey(String key) {
+      return Fields.of("key", key);
+    }
+
+    @Override
+    List<Figure> figures(int size) {
+      return List.of(
+          Figure.gauge(
+              "haproxy_map_entries",
+              "Entries in the maps and ACLs that haproxy.maps selects.",
+              size),
+          Figure.gauge(
+              "haproxy_map_entries_limit",
+              "Maximum number of entries in the maps and ACLs that haproxy.maps selects.",
+              MapStates.MAX_ENTRIES));
+    }
+  };
+
   private final Kind kind;
   private final String settingKey;
 
@@ -22,7 +101,7 @@ public abstract sealed class OverrideKind permits ServerOverrides, MapOverrides 
   }
 
   public static List<OverrideKind> all() {
-    return List.of(ServerOverrides.KIND, MapOverrides.KIND);
+    return List.of(values());
   }
 
   public final Kind recordKind() {

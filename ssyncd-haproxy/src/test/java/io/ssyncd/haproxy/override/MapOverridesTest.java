@@ -39,7 +39,7 @@ class MapOverridesTest extends OverrideFixture {
 
   @Override
   OverrideKind descriptor() {
-    return MapOverrides.KIND;
+    return OverrideKind.MAPS;
   }
 
   @Override

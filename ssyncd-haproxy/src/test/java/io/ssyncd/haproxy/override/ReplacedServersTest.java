@@ -27,7 +27,7 @@ class ReplacedServersTest extends OverrideFixture {
 
   @Override
   OverrideKind descriptor() {
-    return ServerOverrides.KIND;
+    return OverrideKind.SERVERS;
   }
 
   @Override

@@ -28,7 +28,7 @@ class ServerOverridesTest extends OverrideFixture {
 
   @Override
   OverrideKind descriptor() {
-    return ServerOverrides.KIND;
+    return OverrideKind.SERVERS;
   }
 
   @Override
