@@ -176,7 +176,8 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
 
   @Override
   public void visitCounters(BiConsumer<@Nullable String, SessionRecord> visitor) {
-    link.counters().visit(visitor);
+    long steppedMs = config.clock().steppedMillis();
+    link.counters().visit((member, counter) -> visitor.accept(member, counter.later(steppedMs)));
   }
 
   @Override

@@ -169,9 +169,9 @@ public final class HaproxyEndpoints implements EndpointFactory {
     // A summed rate is compared with a limit now, so it must have decayed since the last use.
     String data =
         config.isSummed(record.key().scopeName())
-            ? entry.describeDataAt(config.nowMs())
+            ? entry.describeDataAt(config.clock().millis())
             : entry.describeData();
-    long leftSeconds = (usedMs + lifeMs - config.nowMs()) / 1000;
+    long leftSeconds = (usedMs + lifeMs - config.clock().clusterTimeMillis()) / 1000;
     String expiry = leftSeconds < 0 ? ", expired" : ", expires in " + leftSeconds + " s";
     return Fields.of(
         "text", data + expiry, "endMs", usedMs + lifeMs, "lifeMs", lifeMs, "usedMs", usedMs);

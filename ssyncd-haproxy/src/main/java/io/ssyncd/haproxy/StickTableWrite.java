@@ -440,9 +440,7 @@ final class StickTableWrite {
     if (!fence.holds()) {
       throw new FencedException(scope + ": the write stopped because " + fence.why());
     }
-    // A forward step of the clock must not make the records expire.
-    HaproxyConfig config = context.config();
-    nowMs = config.nowMs() - config.clock().sumRecentForwardClockStepsMs(layout.expireMs());
+    nowMs = context.config().nowMs();
   }
 
   private static String describe(SessionKey key) {

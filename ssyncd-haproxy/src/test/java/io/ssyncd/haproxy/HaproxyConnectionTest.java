@@ -144,7 +144,7 @@ class HaproxyConnectionTest extends HaproxyFixture {
     stopped.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpt0 7");
     TableView state =
         lastKnown
-            ? ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, () -> 0)
+            ? ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, kind -> 0)
             : cluster.table();
 
     new Balancer(stopped.haproxy)

@@ -1,5 +1,6 @@
 package io.ssyncd.node;
 
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -57,6 +58,8 @@ public final class HostClock {
   private final LongSupplier nanos;
   private long wallMinusMonotonicMs;
   private long netStepsMs;
+  private final long originMs;
+  private long steppedMs;
 
   /**
    * The detected forward jumps of the wall clock. A key is the monotonic time of a jump, and its
@@ -82,6 +85,25 @@ public final class HostClock {
     this.wallMillis = wallMillis;
     this.nanos = nanos;
     this.wallMinusMonotonicMs = wallMillis.getAsLong() - steadyMillis();
+    this.originMs = wallMinusMonotonicMs;
+  }
+
+  /** Returns the wall-clock time as if it had not been stepped since the process started. */
+  public long unsteppedMillis() {
+    return originMs + steadyMillis();
+  }
+
+  /** Returns the wall clock's lead over {@link #unsteppedMillis}, without rounding jitter. */
+  public synchronized long steppedMillis() {
+    long measured = aheadOfSteadyMillis().orElse(originMs + steppedMs) - originMs;
+    steppedMs = Math.abs(measured - steppedMs) > 2 ? measured : steppedMs;
+    return steppedMs;
+  }
+
+  /** Returns the time with which the local endpoint of a kind would stamp a record now. */
+  public long recordTimeMillis(Kind kind) {
+    long wallMs = millis() + (kind.hasMonotonicTimestamps() ? behindMillis() : 0);
+    return kind.isProxy() ? clusterTimeMillis() : kind == Kind.HAPROXY ? unsteppedMillis() : wallMs;
   }
 
   /** Returns the process-wide instance that uses the system clocks. */

@@ -1,6 +1,7 @@
 package io.ssyncd.table;
 
 import io.ssyncd.log.Entry;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import java.util.Iterator;
@@ -38,14 +39,14 @@ final class DeletionHistory {
   /**
    * Records the deletions in an applied log entry, using the time at which the entry was proposed.
    */
-  synchronized void onEntryApplied(Entry entry, long proposedAtMs) {
+  synchronized void onEntryApplied(Entry entry, long proposedAtMs, long stickTimeMs) {
     if (completeSinceMs == NEVER || deletesUnnamedRecords(entry)) {
-      completeSinceMs = Math.max(completeSinceMs, proposedAtMs);
+      completeSinceMs = Math.max(completeSinceMs, stickTimeMs);
     }
     if (entry instanceof Entry.Batch batch) {
-      recordDeletions(batch.mutations(), DeletionOrigin.SOURCE, proposedAtMs);
+      recordDeletions(batch.mutations(), DeletionOrigin.SOURCE, proposedAtMs, stickTimeMs);
     } else if (entry instanceof Entry.Purge purge) {
-      recordDeletions(purge.deletes(), DeletionOrigin.OPERATOR, proposedAtMs);
+      recordDeletions(purge.deletes(), DeletionOrigin.OPERATOR, proposedAtMs, stickTimeMs);
     } else if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && clear.kind().isProxy()) {
@@ -74,11 +75,12 @@ final class DeletionHistory {
   }
 
   private void recordDeletions(
-      List<Mutation> mutations, DeletionOrigin deletedBy, long proposedAtMs) {
+      List<Mutation> mutations, DeletionOrigin deletedBy, long proposedAtMs, long stickTimeMs) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Delete delete
           && (deletedBy == DeletionOrigin.OPERATOR || !delete.key().kind().isProxy())) {
-        recordDeletion(deletedAtMsByKey, delete.key(), proposedAtMs);
+        long atMs = delete.key().kind() == Kind.HAPROXY ? stickTimeMs : proposedAtMs;
+        recordDeletion(deletedAtMsByKey, delete.key(), atMs);
       }
     }
   }

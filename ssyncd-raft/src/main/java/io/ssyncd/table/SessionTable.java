@@ -36,6 +36,7 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
@@ -102,6 +103,7 @@ public final class SessionTable implements TableView, StateMachine {
   private TableState state;
 
   private final LongSupplier clusterTimeMs;
+  private volatile LongUnaryOperator stickTableTime = atMs -> atMs;
 
   /** Creates an empty state without additional state machines. */
   public SessionTable() {
@@ -129,6 +131,11 @@ public final class SessionTable implements TableView, StateMachine {
   public SessionTable(Map<Integer, ? extends StateMachine> services, LongSupplier clusterTimeMs) {
     this.clusterTimeMs = clusterTimeMs;
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
+  }
+
+  /** Sets the conversion from a log entry's time to the clock of the stick entries. */
+  public void setStickTableTime(LongUnaryOperator conversion) {
+    stickTableTime = conversion;
   }
 
   /** Creates an empty state that skips the data of the given state machines. It cannot be saved. */
@@ -160,7 +167,7 @@ public final class SessionTable implements TableView, StateMachine {
       state.appliedIndex = index;
       // A reader that misses a record must also find its deletion.
       if (entry != null && outcome == Outcome.APPLIED) {
-        deletionHistory.onEntryApplied(entry, atMs);
+        deletionHistory.onEntryApplied(entry, atMs, stickTableTime.applyAsLong(atMs));
       }
     } finally {
       lock.writeLock().unlock();

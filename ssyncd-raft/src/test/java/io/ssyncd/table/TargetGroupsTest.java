@@ -127,7 +127,7 @@ class TargetGroupsTest {
     fixture.apply(
         new Mutation.Put(record(scope, 1, 1, 100)), new Mutation.Put(record(scope, 2, 1, 101)));
     Set<SessionRecord> visited = new HashSet<>();
-    new ClockAdjustedTableView(MemberRuntime.system(), fixture.table, () -> 30)
+    new ClockAdjustedTableView(MemberRuntime.system(), fixture.table, kind -> 30)
         .visitExpiryCandidates(scope, 80, template -> 10, visited::add);
     assertThat(visited).containsExactly(record(scope, 1, 1, 70));
   }

@@ -253,10 +253,7 @@ public final class ChangeProposer {
   /** Returns the unexpired replicated entry, in the layout of the local one. */
   private @Nullable StickEntry committed(StickEntry local) {
     StickEntry replicated = StickEntryCodec.decode(state().get(local.key()), local.layout());
-    long nowMs = config.nowMs();
-    return replicated == null
-            || replicated.isExpiredAt(
-                nowMs - config.clock().sumRecentForwardClockStepsMs(replicated.layout().expireMs()))
+    return replicated == null || replicated.isExpiredAt(config.nowMs())
         ? null
         : replicated.convertTo(local.layout(), local);
   }

@@ -7,7 +7,6 @@ import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.table.ChangePublisher;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
@@ -47,12 +46,11 @@ final class StickEntryExpiry {
           horizonMs,
           template ->
               StickEntryCodec.decodeHeader(template)
-                  .map(header -> lifetimeMs(header.layout(), config.clock()))
+                  .map(header -> lifetimeMs(header.layout()))
                   .orElse(Long.MAX_VALUE),
           record -> {
             StickEntry entry = StickEntryCodec.decode(record, tables.layout(scope));
-            long lifetimeMs =
-                entry == null ? Long.MAX_VALUE : lifetimeMs(entry.layout(), config.clock());
+            long lifetimeMs = entry == null ? Long.MAX_VALUE : lifetimeMs(entry.layout());
             if (entry == null || horizonMs - entry.usedMs() < lifetimeMs) {
               return true;
             }
@@ -78,9 +76,7 @@ final class StickEntryExpiry {
     }
   }
 
-  /** Adds recent forward steps of the clock, which make records look older than they are. */
-  private static long lifetimeMs(TableLayout layout, HostClock clock) {
-    int expireMs = layout.expireMs();
-    return expireMs == 0 ? Long.MAX_VALUE : expireMs + clock.sumRecentForwardClockStepsMs(expireMs);
+  private static long lifetimeMs(TableLayout layout) {
+    return layout.expireMs() == 0 ? Long.MAX_VALUE : layout.expireMs();
   }
 }

@@ -79,9 +79,9 @@ public record HaproxyConfig(
         > (expireMs == 0 ? REFRESH_WITHOUT_EXPIRY_MS : expireMs * refreshPercent / 100);
   }
 
-  /** Returns the time for entries' timestamps, which does not go back with the system clock. */
+  /** Returns the time for local entries. Like HAProxy's own timers, it ignores clock steps. */
   public long nowMs() {
-    return clock.millis() + clock.behindMillis();
+    return clock.unsteppedMillis();
   }
 
   /**

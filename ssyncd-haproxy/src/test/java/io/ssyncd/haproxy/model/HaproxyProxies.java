@@ -73,11 +73,6 @@ final class HaproxyProxies implements ProxyKind {
   }
 
   @Override
-  public boolean toleratesClockSteps() {
-    return false;
-  }
-
-  @Override
   public Proxy newProxy(Simulator simulator, String host) {
     Balancer balancer = new Balancer(simulator, host);
     balancers.add(balancer);

@@ -89,12 +89,12 @@ public final class OperatorCommands {
         new WriteCommandExecutor(
             context,
             cluster,
-            replication::leaderClockAheadMs,
+            replication.clockOffset()::aheadMs,
             feeds,
             replication.promotion()::leaderTerm,
             onLastKnownWritten);
     TableView localTimeTable =
-        new ClockAdjustedTableView(context.runtime(), table, replication::leaderClockAheadMs);
+        new ClockAdjustedTableView(context.runtime(), table, replication.clockOffset()::aheadMs);
     clears = new LocalClearCommandExecutor(context, cluster, feeds, localTimeTable);
     purges = new PurgeCoordinator(context, cluster, feeds);
     snapshots = new ReplicatedStateBackupAndRestore(context, cluster, replication.limits());
@@ -149,7 +149,7 @@ public final class OperatorCommands {
 
   public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return purges.purge(filter, dryRun);
+    return purges.purge(filter, replication.clockOffset().aheadMs(Kind.HAPROXY), dryRun);
   }
 
   public long lastCompletedPurgeIndex() {

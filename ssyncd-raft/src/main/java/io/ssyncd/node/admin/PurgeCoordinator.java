@@ -15,6 +15,7 @@ import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -92,7 +93,7 @@ final class PurgeCoordinator implements TableListener {
     this.proposer = cluster.proposer();
   }
 
-  public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
+  public PurgeReport purge(Predicate<SessionRecord> filter, long stickAheadMs, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
     if (!busy.compareAndSet(false, true)) {
       throw new LogUnavailableException("Another purge is in progress on this member.");
@@ -104,7 +105,8 @@ final class PurgeCoordinator implements TableListener {
                 + audience.choose(
                     "run ssyncdctl snapshot abandon.", "call node().abandonRestore()."));
       }
-      SortedMap<Scope, List<Mutation>> found = createDeletesForMatchingRecords(filter);
+      SortedMap<Scope, List<Mutation>> found =
+          createDeletesForMatchingRecords(filter, stickAheadMs);
       SortedMap<Scope, Integer> counts = new TreeMap<>();
       found.forEach((scope, deletes) -> counts.put(scope, deletes.size()));
       if (dryRun) {
@@ -131,14 +133,16 @@ final class PurgeCoordinator implements TableListener {
   }
 
   private SortedMap<Scope, List<Mutation>> createDeletesForMatchingRecords(
-      Predicate<SessionRecord> filter) throws LogUnavailableException, InterruptedException {
+      Predicate<SessionRecord> filter, long stickAheadMs)
+      throws LogUnavailableException, InterruptedException {
     proposer.awaitReadBarrier();
     SortedMap<Scope, List<Mutation>> found = new TreeMap<>();
+    long toWallMs = runtime.hostClock().steppedMillis() - stickAheadMs;
     TableCopy copy = table.copy();
     for (Map.Entry<Scope, List<SessionRecord>> scope : copy.records().entrySet()) {
       List<Mutation> deletes = new ArrayList<>();
       for (SessionRecord record : scope.getValue()) {
-        if (filter.test(record)) {
+        if (filter.test(record.key().kind() == Kind.HAPROXY ? record.later(toWallMs) : record)) {
           deletes.add(new Mutation.Delete(record.key()));
         }
       }

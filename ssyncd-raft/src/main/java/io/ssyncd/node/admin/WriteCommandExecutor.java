@@ -29,8 +29,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,7 +70,7 @@ public final class WriteCommandExecutor {
   WriteCommandExecutor(
       MemberContext context,
       Cluster cluster,
-      LongSupplier leaderClockAheadMs,
+      ToLongFunction<Kind> leaderClockAheadMs,
       LocalFeedRegistry feeds,
       Supplier<@Nullable LeaderTerm> leaderTerms,
       Runnable onLastKnownWritten) {

@@ -1,5 +1,6 @@
 package io.ssyncd.node.clock;
 
+import com.google.common.collect.Lists;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
@@ -8,14 +9,11 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
-import java.util.AbstractList;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
 import java.util.SortedMap;
 import java.util.SortedSet;
-import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -24,68 +22,51 @@ import org.jspecify.annotations.Nullable;
 /**
  * A view of the replicated state that converts the timestamps of kernel records to this host's
  * clock. Digests still describe the unconverted records. Thread-safe.
+ *
+ * @param aheadMs how far a kind's stored timestamps are ahead of those in this view
+ * @param aheadOfEndpointMs how far they are ahead of those of the local endpoint
  */
-public final class ClockAdjustedTableView implements TableView {
-  private final Supplier<TableView> table;
-  private final LongSupplier aheadMs;
-  private final HostClock clock;
-  private final boolean lastKnown;
-
-  /**
-   * @param aheadMs supplies how far the clock that timestamped the records is ahead of this host's
-   *     clock
-   */
-  public ClockAdjustedTableView(MemberRuntime runtime, TableView table, LongSupplier aheadMs) {
-    this(table, aheadMs, runtime.hostClock());
-  }
-
-  ClockAdjustedTableView(TableView table, LongSupplier aheadMs, HostClock clock) {
-    this(() -> table, aheadMs, clock, /* lastKnown= */ false);
-  }
-
-  private ClockAdjustedTableView(
-      Supplier<TableView> table, LongSupplier aheadMs, HostClock clock, boolean lastKnown) {
-    this.clock = clock;
-    this.table = table;
-    this.aheadMs = aheadMs;
-    this.lastKnown = lastKnown;
+public record ClockAdjustedTableView(
+    Supplier<TableView> table,
+    ToLongFunction<Kind> aheadMs,
+    ToLongFunction<Kind> aheadOfEndpointMs,
+    HostClock clock,
+    boolean isLastKnown)
+    implements TableView {
+  public ClockAdjustedTableView(MemberRuntime runtime, TableView table, ToLongFunction<Kind> ms) {
+    this(() -> table, ms, ms, runtime.hostClock(), /* isLastKnown= */ false);
   }
 
   /** Creates a last-known view of whichever state the supplier returns at each access. */
   public static TableView ofLastKnown(
-      MemberRuntime runtime, Supplier<TableView> table, LongSupplier aheadMs) {
-    return new ClockAdjustedTableView(table, aheadMs, runtime.hostClock(), /* lastKnown= */ true);
-  }
-
-  @Override
-  public boolean isLastKnown() {
-    return lastKnown;
+      MemberRuntime runtime, Supplier<TableView> table, ToLongFunction<Kind> ms) {
+    return new ClockAdjustedTableView(table, ms, ms, runtime.hostClock(), /* isLastKnown= */ true);
   }
 
   @Override
   public @Nullable SessionRecord get(SessionKey key) {
     SessionRecord held = table.get().get(key);
-    return held == null ? null : held.later(-aheadMs.getAsLong());
+    return held == null ? null : held.later(-aheadMs.applyAsLong(key.kind()));
   }
 
   @Override
   public OptionalLong droppedAtMs(SessionKey key) {
-    OptionalLong at = table.get().droppedAtMs(key);
-    return at.isEmpty() ? at : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
+    return shift(table.get().droppedAtMs(key), -aheadMs.applyAsLong(key.kind()));
   }
 
   @Override
   public OptionalLong deletionsKnownSinceMs() {
-    OptionalLong at = table.get().deletionsKnownSinceMs();
-    return at.isEmpty() ? at : OptionalLong.of(at.getAsLong() - aheadMs.getAsLong());
+    return shift(table.get().deletionsKnownSinceMs(), -aheadMs.applyAsLong(Kind.HAPROXY));
+  }
+
+  private static OptionalLong shift(OptionalLong time, long ms) {
+    return time.isEmpty() ? time : OptionalLong.of(time.getAsLong() + ms);
   }
 
   @Override
   public OptionalLong clearedOrPurgedAtMs(Scope scope) {
     OptionalLong at = table.get().clearedOrPurgedAtMs(scope);
-    return at.isEmpty() || scope.kind().isProxy()
-        ? at
-        : OptionalLong.of(at.getAsLong() + offsetFromClusterTimeMs(scope.kind()));
+    return scope.kind().isProxy() ? at : shift(at, offsetFromClusterTimeMs(scope.kind()));
   }
 
   /**
@@ -96,7 +77,12 @@ public final class ClockAdjustedTableView implements TableView {
     long aheadOfMedianMs =
         clock.offsetFromClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
-    long aheadOfLeaderMs = -aheadMs.getAsLong();
+    long aheadOfLeaderMs = -aheadMs.applyAsLong(kind);
+    if (kind == Kind.HAPROXY) {
+      long driftMs =
+          clock.unsteppedMillis() + aheadOfEndpointMs.applyAsLong(kind) - clock.clusterTimeMillis();
+      return aheadOfLeaderMs + (Math.abs(driftMs) < HostClock.LEAST_JUMP.toMillis() ? 0 : driftMs);
+    }
     // HostClock rounds a small offset from the members' median clock to zero. The offset from the
     // leader's clock is more precise, so use it in place of that zero, unless it is as large as a
     // clock jump (LEAST_JUMP).
@@ -107,51 +93,28 @@ public final class ClockAdjustedTableView implements TableView {
 
   @Override
   public Map<SessionRecord, Integer> groups(Scope scope) {
-    return aheadMs.getAsLong() == 0 ? table.get().groups(scope) : TableView.super.groups(scope);
+    return aheadMs.applyAsLong(scope.kind()) == 0
+        ? table.get().groups(scope)
+        : TableView.super.groups(scope);
   }
 
   /**
    * Returns the leader's view of the replicated state. Record timestamps are left unchanged,
    * because they already come from the leader's clock. Only the stored times of operators' {@code
-   * clear} and {@code purge} commands are converted to this host's clock.
+   * clear} and {@code purge} commands are converted to the records' clock.
    */
-  public static TableView createForLeader(MemberRuntime runtime, TableView table) {
-    return new ClockAdjustedTableView(runtime, table, () -> 0);
+  public static TableView createForLeader(
+      MemberRuntime runtime, TableView table, LeaderClockOffset offset) {
+    return new ClockAdjustedTableView(
+        () -> table, kind -> 0, offset::aheadMs, runtime.hostClock(), /* isLastKnown= */ false);
   }
 
   @Override
   public List<SessionRecord> records(Scope scope) {
     List<SessionRecord> held = table.get().records(scope);
-    long ahead = aheadMs.getAsLong();
-    return scope.kind().isProxy() || ahead == 0 ? held : new ShiftedRecords(held, -ahead);
-  }
-
-  /**
-   * Converts each record on access, because periodic checks read only the size or a few records.
-   */
-  private static final class ShiftedRecords extends AbstractList<SessionRecord> {
-    private final List<SessionRecord> records;
-    private final long shiftMs;
-
-    ShiftedRecords(List<SessionRecord> records, long shiftMs) {
-      this.records = records;
-      this.shiftMs = shiftMs;
-    }
-
-    @Override
-    public SessionRecord get(int index) {
-      return records.get(index).later(shiftMs);
-    }
-
-    @Override
-    public Iterator<SessionRecord> iterator() {
-      return records.stream().map(record -> record.later(shiftMs)).iterator();
-    }
-
-    @Override
-    public int size() {
-      return records.size();
-    }
+    long ahead = aheadMs.applyAsLong(scope.kind());
+    // The conversion is lazy, because periodic checks read only the size or a few records.
+    return ahead == 0 ? held : Lists.transform(held, record -> record.later(-ahead));
   }
 
   @Override
@@ -165,7 +128,7 @@ public final class ClockAdjustedTableView implements TableView {
       long nowMs,
       ToLongFunction<SessionRecord> lifetimeMs,
       Predicate<SessionRecord> visitor) {
-    long ahead = scope.kind().isProxy() ? 0 : aheadMs.getAsLong();
+    long ahead = scope.kind().isProxy() ? 0 : aheadMs.applyAsLong(scope.kind());
     table
         .get()
         .visitExpiryCandidates(

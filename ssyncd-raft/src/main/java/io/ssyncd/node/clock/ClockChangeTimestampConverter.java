@@ -4,9 +4,12 @@ import io.ssyncd.node.Intake;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -31,6 +34,7 @@ public final class ClockChangeTimestampConverter {
   private final Supplier<CompletableFuture<Void>> drained;
   private final NodeLoop loop;
   private @Nullable CompletableFuture<Void> currentRun;
+  private long stickShiftMs;
 
   /**
    * @param table the replicated state, with timestamps not converted to this host's clock
@@ -55,83 +59,72 @@ public final class ClockChangeTimestampConverter {
   }
 
   public TableView replicatedStateInLocalTime() {
-    return new ClockAdjustedTableView(runtime, table, clock::leaderClockAheadOfLocalMs);
+    return new ClockAdjustedTableView(runtime, table, clock::aheadMs);
+  }
+
+  /** Returns the offset that remains after the conversion, and applies to the leader's changes. */
+  public long ingestAheadMs(Kind kind) {
+    return kind == Kind.HAPROXY ? clock.aheadMs(kind) : 0;
   }
 
   /**
-   * Makes this host's clock the reference for record timestamps, but only if it agrees with the
-   * previous leader's clock.
+   * Makes this host's clock the reference for the timestamps, and converts them if it differs.
    *
-   * @return true if the clocks agree, so that the timestamps need no conversion
+   * @return a future that is already complete if the clocks agree. Otherwise it completes on the
+   *     node thread when the converted records are committed or the term ends.
    */
-  public boolean switchToLocalClockIfClocksAgree() {
-    boolean same = clock.leaderClockAheadOfLocalMs() == 0;
-    if (same) {
-      clock.switchToLocalClock();
+  public CompletableFuture<Void> switchToLocalClock() {
+    if (currentRun != null && !currentRun.isDone()) {
+      return currentRun;
     }
-    return same;
-  }
-
-  /**
-   * Starts converting the timestamps of all replicated kernel records to this host's clock, unless
-   * a conversion is already running.
-   *
-   * @return a future that completes on the node thread when the converted records are committed or
-   *     the term ends
-   */
-  public CompletableFuture<Void> startConversionToLocalClock() {
-    CompletableFuture<Void> done = currentRun;
-    if (done == null || done.isDone()) {
-      done = new CompletableFuture<>();
-      currentRun = done;
-      long ahead = clock.leaderClockAheadOfLocalMs();
+    stickShiftMs = currentRun == null ? clock.stickTables.beginTerm() : 0;
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    currentRun = done;
+    long ahead = clock.aheadMs(Kind.RECENT);
+    if (ahead == 0 && (stickShiftMs == 0 || table.count(Kind.HAPROXY) == 0)) {
+      finish(done);
+      return done;
+    }
+    List<SessionRecord> records = new ArrayList<>();
+    for (Scope scope : table.counts().keySet()) {
+      long shiftMs = scope.kind() == Kind.HAPROXY ? stickShiftMs : ahead;
       // Overrides never expire, and a converted copy could overwrite a member's newer proposal.
-      List<SessionRecord> records =
-          table.counts().keySet().stream()
-              .filter(scope -> !scope.kind().isProxy() && !scope.kind().isOverride())
-              .flatMap(scope -> table.records(scope).stream())
-              .toList();
-      log.info(
-          "The timestamps of {} kernel records are {} ms ahead of this host's clock. Correcting the"
-              + " timestamps and replicating the records again.",
-          records.size(),
-          ahead);
-      submitRecordsWithShiftedTimestamps(records, 0, ahead, done);
+      if (shiftMs != 0 && !scope.kind().isProxy() && !scope.kind().isOverride()) {
+        table.records(scope).forEach(record -> records.add(record.later(-shiftMs)));
+      }
     }
+    log.info(
+        "The timestamps of {} kernel records are {} ms ahead of this host's clock. Correcting the"
+            + " timestamps and replicating the records again.",
+        records.size(),
+        ahead == 0 ? stickShiftMs : ahead);
+    submit(records, done);
     return done;
   }
 
-  /**
-   * Shifts the records' timestamps to this host's clock and queues the records for the Raft log. If
-   * the queue fills up, continues once the queued records are committed.
-   */
-  private void submitRecordsWithShiftedTimestamps(
-      List<SessionRecord> records,
-      int startIndex,
-      long clockOffsetMs,
-      CompletableFuture<Void> done) {
-    int next = startIndex;
-    while (next < records.size()
-        && intake.offer(new Mutation.Put(records.get(next).later(-clockOffsetMs)))) {
+  private void finish(CompletableFuture<Void> done) {
+    clock.switchToLocalClock();
+    clock.stickTables.setBack(stickShiftMs);
+    done.complete(null);
+  }
+
+  /** Queues the records for the log. If the queue fills up, continues once it has drained. */
+  private void submit(List<SessionRecord> records, CompletableFuture<Void> done) {
+    int next = 0;
+    while (next < records.size() && intake.offer(new Mutation.Put(records.get(next)))) {
       next++;
     }
-    int nextIndex = next;
-    var unused =
-        drained
-            .get()
-            .whenComplete(
-                (committed, error) ->
-                    loop.execute(
-                        () -> {
-                          if (leaderTerm.hasEnded()) {
-                            done.complete(null);
-                          } else if (nextIndex < records.size()) {
-                            submitRecordsWithShiftedTimestamps(
-                                records, nextIndex, clockOffsetMs, done);
-                          } else {
-                            clock.switchToLocalClock();
-                            done.complete(null);
-                          }
-                        }));
+    List<SessionRecord> rest = records.subList(next, records.size());
+    Runnable proceed =
+        () -> {
+          if (leaderTerm.hasEnded()) {
+            done.complete(null);
+          } else if (!rest.isEmpty()) {
+            submit(rest, done);
+          } else {
+            finish(done);
+          }
+        };
+    var unused = drained.get().whenComplete((committed, error) -> loop.execute(proceed));
   }
 }

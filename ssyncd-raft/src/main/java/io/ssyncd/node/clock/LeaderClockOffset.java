@@ -6,8 +6,9 @@ import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeState;
-import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -31,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * #MIN_CORRECTION}, or after the leader's clock has jumped.
  *
  * <p>Only the node thread may call {@link #updateClockOffsetEstimates} and {@link
- * #switchToLocalClock}. {@link #leaderClockAheadOfLocalMs} is thread-safe.
+ * #switchToLocalClock}. {@link #aheadMs(Kind)} is thread-safe.
  */
 public final class LeaderClockOffset {
   /**
@@ -62,6 +63,7 @@ public final class LeaderClockOffset {
    */
   private static final Duration MAX_ERROR = Duration.ofMillis(500);
 
+  public final StickTableClock stickTables;
   private final HostClock clock;
   private final Runnable onChange;
 
@@ -98,14 +100,12 @@ public final class LeaderClockOffset {
     this.clock = clock;
     this.previousOwnMs = clock.millis() - clock.steadyMillis();
     this.onChange = onChange;
+    this.stickTables = new StickTableClock(clock);
   }
 
-  /**
-   * Returns how far the clock that timestamped the kernel records is ahead of this host's clock, in
-   * milliseconds.
-   */
-  public long leaderClockAheadOfLocalMs() {
-    return aheadMs;
+  /** Returns how far a kind's replicated timestamps are ahead of those of its local endpoint. */
+  public long aheadMs(Kind kind) {
+    return kind == Kind.HAPROXY ? stickTables.aheadMs() : aheadMs;
   }
 
   /**
@@ -121,24 +121,15 @@ public final class LeaderClockOffset {
    * Updates the estimated offsets between this host's clock and the clocks of the leader and the
    * other members. Call several times a second.
    */
-  public void updateClockOffsetEstimates(List<ClusterMemberView.MemberInfo> members, String self) {
-    updateClusterTime(Lists.map(members, ClusterMemberView.MemberInfo::member), self);
-    OptionalLong ours = clock.aheadOfSteadyMillis();
-    if (ours.isPresent()) {
-      updateOffsetToLeaderClock(members, self, ours.getAsLong());
+  public void updateClockOffsetEstimates(List<MemberInfo> members, String self) {
+    // The whole update uses one measurement, because a pause between two would look like an offset.
+    OptionalLong own = clock.aheadOfSteadyMillis();
+    if (own.isEmpty()) {
+      return;
     }
-  }
-
-  /**
-   * Updates the estimated offset to the leader's clock.
-   *
-   * @param wallMinusMonotonicMs how far this host's wall clock is ahead of its monotonic clock. The
-   *     whole update uses this one measurement, because a thread pause between two measurements
-   *     would look like a clock offset.
-   */
-  private void updateOffsetToLeaderClock(
-      List<ClusterMemberView.MemberInfo> members, String self, long wallMinusMonotonicMs) {
-    for (ClusterMemberView.MemberInfo each : members) {
+    long wallMinusMonotonicMs = own.getAsLong();
+    updateClusterTime(Lists.map(members, MemberInfo::member), self, wallMinusMonotonicMs);
+    for (MemberInfo each : members) {
       MemberStatusMessage statusMessage = each.statusMessage();
       if (each.member().role() == Role.LEADER
           && !each.member().name().equals(self)
@@ -234,13 +225,9 @@ public final class LeaderClockOffset {
    *     jump of this host's clock invalidates the offsets, and only the first call after a jump
    *     detects it.
    */
-  private void updateClusterTime(List<LogMember> members, String self) {
-    OptionalLong own = clock.aheadOfSteadyMillis();
-    if (own.isEmpty()) {
-      return;
-    }
-    long ownStepMs = own.getAsLong() - previousOwnMs;
-    previousOwnMs = own.getAsLong();
+  private void updateClusterTime(List<LogMember> members, String self, long ownMs) {
+    long ownStepMs = ownMs - previousOwnMs;
+    previousOwnMs = ownMs;
     if (Math.abs(ownStepMs) > MAX_ERROR.toMillis()) {
       // This host's wall clock was stepped. Skip this update, because the offsets may have been
       // measured before the step.
@@ -252,7 +239,7 @@ public final class LeaderClockOffset {
       if (!member.name().equals(self)
           && offset != null
           && offset.error().compareTo(MAX_ERROR) <= 0) {
-        peersAheadOfMonotonicMs.put(member.name(), offset.ahead().toMillis() + own.getAsLong());
+        peersAheadOfMonotonicMs.put(member.name(), offset.ahead().toMillis() + ownMs);
       }
     }
     clock.setPeerClockOffsets(peersAheadOfMonotonicMs.values());

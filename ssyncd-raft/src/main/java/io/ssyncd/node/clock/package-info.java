@@ -1,6 +1,6 @@
 /**
  * Corrects the timestamps of records for clock offsets between members. This applies to every kind
- * except Pound sessions. "Kernel records" in this package includes HAProxy's entries. Internal API.
+ * except Pound sessions. HAProxy's entries have their own {@link StickTableClock}. Internal API.
  * Start with {@link LeaderClockOffset}.
  *
  * <p>Each member estimates the other members' offsets from request round trips. Offsets are stored

@@ -138,7 +138,7 @@ public final class LeaderFeed {
             local.feed().toString(),
             local.feed().kind().isProxy()
                 ? table
-                : ClockAdjustedTableView.createForLeader(runtime, table),
+                : new ClockAdjustedTableView(runtime, table, rebase::ingestAheadMs),
             FeedIntake.MAX_KEYS,
             local.counters(),
             ingest::onChangesQueued,
@@ -155,6 +155,7 @@ public final class LeaderFeed {
             new Backoff(tuning.sinkRetry(), tuning.sinkRetryMax()),
             this::areRecordsRestored);
     intake.setHandlerForRecordsPendingAtClose(local.changeForwardingSwitch()::requeueForNextLeader);
+    intake.setClockOffset(rebase::ingestAheadMs);
     ingest.addQueue(intake);
   }
 
@@ -320,18 +321,13 @@ public final class LeaderFeed {
    * clock. Otherwise starts the conversion and returns false.
    */
   private boolean ensureTimestampsUseLocalClock() {
-    if (feed().kind().isProxy() || rebase.switchToLocalClockIfClocksAgree()) {
+    CompletableFuture<Void> converted =
+        feed().kind().isProxy() ? null : rebase.switchToLocalClock();
+    if (converted == null || converted.isDone()) {
       return true;
     }
     rebasingTimestamps = true;
-    var unused =
-        rebase
-            .startConversionToLocalClock()
-            .thenRun(
-                () -> {
-                  rebasingTimestamps = false;
-                  onPhaseChange.run();
-                });
+    var unused = converted.thenRun(() -> rebasingTimestamps = false).thenRun(onPhaseChange);
     return false;
   }
 

@@ -1,7 +1,6 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.node.Figure;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -184,8 +183,7 @@ public final class LocalChangeForwardingSwitch {
 
   private void switchMode(LocalChangeCaptureMode next) {
     if (mode == LocalChangeCaptureMode.STOPPED) {
-      HostClock clock = runtime.hostClock();
-      long nowMs = local.feed().kind().isProxy() ? clock.clusterTimeMillis() : clock.millis();
+      long nowMs = runtime.hostClock().recordTimeMillis(local.feed().kind());
       sinceMs = nowMs - STARTUP_REPORT_WINDOW.toMillis();
     }
     mode = next;

@@ -20,6 +20,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,6 +65,7 @@ public final class FeedIntake implements Intake {
   private Function<SessionRecord, Optional<SessionRecord>> recordFilter = Optional::of;
   private Consumer<SessionRecord> uncommitted = record -> {};
   private Runnable onFullBatch = () -> {};
+  private volatile ToLongFunction<Kind> aheadMs = kind -> 0;
   private long bytes;
   private boolean overflowed;
   private boolean refused;
@@ -112,6 +114,11 @@ public final class FeedIntake implements Intake {
     synchronized (pending) {
       uncommitted = receiver;
     }
+  }
+
+  /** Sets how far the timestamps in the log are ahead of the queued ones. */
+  public void setClockOffset(ToLongFunction<Kind> offsetMs) {
+    aheadMs = offsetMs;
   }
 
   /** Works like {@link #offer}, but keeps an already queued record that is at least as new. */
@@ -238,7 +245,10 @@ public final class FeedIntake implements Intake {
    */
   private boolean addToBatchUnlessFull(BatchBuilder batch, Mutation mutation) {
     try {
-      return batch.add(mutation);
+      return batch.add(
+          mutation instanceof Mutation.Put put
+              ? new Mutation.Put(put.session().later(aheadMs.applyAsLong(kindOf(put))))
+              : mutation);
     } catch (IllegalArgumentException e) {
       counters.countOversizedChange();
       log.error("{}: A change cannot be encoded and is not replicated: {}", name, e.getMessage());

@@ -73,6 +73,7 @@ public final class MemberStatusCodec {
 
   private static final int LAST_SERVED = 24;
   private static final int ACTIVE_ACTIVE = 29;
+  private static final int STICK_CLOCK = 37;
 
   /** The tag of the number of faults (u32). It precedes every field that may not fit. */
   private static final int FAULT_COUNT = 27;
@@ -126,6 +127,9 @@ public final class MemberStatusCodec {
     }
     if (message.keepalived().running()) {
       putFieldHeader(to, KEEPALIVED_RUNNING, 0);
+    }
+    if (message.stickClockAheadMs() != null) {
+      putFieldHeader(to, STICK_CLOCK, 8).putLong(message.stickClockAheadMs());
     }
     if (message.lastServedMs() != null) {
       putFieldHeader(to, LAST_SERVED, 8).putLong(message.lastServedMs());
@@ -356,6 +360,7 @@ public final class MemberStatusCodec {
     int faultCount = 0;
     boolean hasRecords = false;
     Long lastServed = null;
+    Long stickClock = null;
     MemberStatusMessage.ActiveActive activeActive = null;
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
@@ -405,6 +410,7 @@ public final class MemberStatusCodec {
         case HAS_RECORDS -> hasRecords = true;
         case ACTIVE_ACTIVE ->
             activeActive = new MemberStatusMessage.ActiveActive(body.getLong(), body.get() != 0);
+        case STICK_CLOCK -> stickClock = body.getLong();
         case LAST_SERVED -> lastServed = body.getLong();
         default -> {
           // Skip a field with an unknown tag, which a newer release may send.
@@ -438,7 +444,8 @@ public final class MemberStatusCodec {
         new FaultReport(faults, faultCount),
         hasRecords,
         lastServed,
-        activeActive);
+        activeActive,
+        stickClock);
   }
 
   /** Reads the digest of one farm, table or map, and skips it if its record kind is unknown. */

@@ -44,6 +44,7 @@ import org.jspecify.annotations.Nullable;
  * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0; null
  *     before release 1.2.0, which also does not verify handovers
  * @param activeActive null unless the member is active-active
+ * @param stickClockAheadMs the stick entries' clock minus the wall clock; null before 1.3.0
  * @param faults the warnings that make the member's {@code status} fail; releases before 1.2.0
  *     report none
  */
@@ -68,7 +69,8 @@ public record MemberStatusMessage(
     FaultReport faults,
     boolean hasRecords,
     @Nullable Long lastServedMs,
-    @Nullable ActiveActive activeActive) {
+    @Nullable ActiveActive activeActive,
+    @Nullable Long stickClockAheadMs) {
 
   public MemberStatusMessage {
     supportedFormats = Collections.unmodifiableSet(new TreeSet<>(supportedFormats));

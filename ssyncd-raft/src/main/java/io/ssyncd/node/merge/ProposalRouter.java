@@ -25,7 +25,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.LongSupplier;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,7 +45,7 @@ public final class ProposalRouter implements ProposalChannel {
   private final SessionTable table;
   private final Cluster cluster;
   private final TableView localTimeState;
-  private final LongSupplier aheadMs;
+  private final ToLongFunction<Kind> aheadMs;
   private final LocalFeedRegistry feeds;
   private final ProposalQueue queue;
 
@@ -58,7 +58,7 @@ public final class ProposalRouter implements ProposalChannel {
   public ProposalRouter(
       MemberContext context,
       Cluster cluster,
-      LongSupplier aheadMs,
+      ToLongFunction<Kind> aheadMs,
       LocalFeedRegistry feeds,
       ProposalQueue queue) {
     this.self = context.name();
@@ -136,8 +136,8 @@ public final class ProposalRouter implements ProposalChannel {
     if (leader == null || !isCaughtUp()) {
       return CompletableFuture.completedFuture(false);
     }
-    long ahead = aheadMs.getAsLong();
-    List<SessionRecord> converted = proposals.stream().map(each -> each.later(ahead)).toList();
+    List<SessionRecord> converted =
+        proposals.stream().map(each -> each.later(aheadMs.applyAsLong(each.key().kind()))).toList();
     CompletableFuture<Boolean> result =
         (leader.equals(self) ? submit(converted) : raft.ask(leader, encode(converted)))
             .thenCompose(

@@ -5,7 +5,6 @@ import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.Figure;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.feed.LocalChangeForwardingSwitch;
 import io.ssyncd.node.feed.LocalFeed;
@@ -24,7 +23,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongSupplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -68,7 +67,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
   private final MemberRuntime runtime;
   private final NodeLoop thread;
   private final BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender;
-  private final LongSupplier aheadMs;
+  private final ToLongFunction<Kind> aheadMs;
   private final Runnable wake;
   private final Backoff retry = new Backoff(RETRY, RETRY_MAX);
 
@@ -114,7 +113,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
       BooleanSupplier readsLabels,
       NodeLoop thread,
       BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender,
-      LongSupplier aheadMs,
+      ToLongFunction<Kind> aheadMs,
       Runnable onRecordQueued,
       Runnable wake) {
     this.runtime = runtime;
@@ -160,7 +159,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
   }
 
   private List<SessionRecord> fillBatchWithUnacknowledgedRecords(BatchBuilder batch) {
-    long ahead = aheadMs.getAsLong();
+    long ahead = aheadMs.applyAsLong(local.feed().kind());
     List<SessionRecord> taken = new ArrayList<>();
     for (SessionRecord record : pending.peek(EntryCodec.MAX_MUTATIONS)) {
       SessionRecord corrected = local.correctIfProvisional(record, table).orElse(null);
@@ -255,7 +254,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
    * @return whether some records are still waiting for the VIP to be detected on this host
    */
   boolean enqueueEligibleRecords(Duration timeSinceVipLeft) {
-    long nowMs = nowMs();
+    long nowMs = runtime.hostClock().recordTimeMillis(local.feed().kind());
     // Forward xt_recent and nftables records even after the VIP has left this host. Clients with a
     // stale ARP entry still reach this host's NAT rules, so these records belong to real clients.
     // No time limit is needed here, because this member stops polling the kernel tables soon after
@@ -280,18 +279,6 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
       forwarding = false;
     }
     return collected.size() > 0;
-  }
-
-  /**
-   * Returns the current time, comparable with the timestamps of this queue's records. Pound
-   * sessions use the cluster time, and all other records use this host's clock.
-   */
-  private long nowMs() {
-    HostClock clock = runtime.hostClock();
-    Kind kind = local.feed().kind();
-    return kind.isProxy()
-        ? clock.clusterTimeMillis()
-        : clock.millis() + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
   }
 
   private SessionRecord resolveBackendConflict(

@@ -14,6 +14,7 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -26,8 +27,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
-import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -62,7 +63,7 @@ public final class RecordMergeCoordinator implements TableListener {
   /** The last-known replica. Records that it already has are not forwarded. */
   private final TableView table;
 
-  private final LongSupplier aheadMs;
+  private final ToLongFunction<Kind> aheadMs;
 
   /** Whether all members support stable Pound service IDs in session keys. */
   private final BooleanSupplier readsLabels;
@@ -93,7 +94,7 @@ public final class RecordMergeCoordinator implements TableListener {
   public RecordMergeCoordinator(
       MemberContext context,
       Cluster cluster,
-      LongSupplier aheadMs,
+      ToLongFunction<Kind> aheadMs,
       Supplier<@Nullable LeaderFeeds> leading) {
     this.runtime = context.runtime();
     this.self = context.name();
@@ -217,12 +218,12 @@ public final class RecordMergeCoordinator implements TableListener {
         || !hasRecordsToForward()) {
       return;
     }
-    long ahead = aheadMs.getAsLong();
     for (Mutation mutation : batch.mutations()) {
       if (mutation instanceof Mutation.Put put) {
         SessionKey key = put.session().key();
         RecordForwarder forwarder = forwarders.get(Feed.of(key));
         if (forwarder != null) {
+          long ahead = aheadMs.applyAsLong(key.kind());
           forwarder.discardIfUnusedSince(key, put.session().later(-ahead).usedMs());
         }
       }

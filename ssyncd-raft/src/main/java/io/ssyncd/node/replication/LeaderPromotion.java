@@ -136,7 +136,8 @@ public final class LeaderPromotion {
     this.clock = clock;
     this.proposals =
         new ProposalQueue(
-            context.threads().ingest(), ClockAdjustedTableView.createForLeader(runtime, table));
+            context.threads().ingest(),
+            ClockAdjustedTableView.createForLeader(runtime, table, clock));
     this.restartBackoff =
         new Backoff(context.tuning().sinkRetry(), context.tuning().sinkRetryMax());
   }
@@ -603,7 +604,7 @@ public final class LeaderPromotion {
         new ForwardedRecordMerger(
             runtime,
             table,
-            ClockAdjustedTableView.createForLeader(runtime, table),
+            ClockAdjustedTableView.createForLeader(runtime, table, clock),
             localFeeds,
             ingest),
         loop,

@@ -31,14 +31,15 @@ import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -89,7 +90,8 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
             feedListener);
     // A new clock offset changes the timestamps that the records must have on this host.
     clockOffset = new LeaderClockOffset(runtime.hostClock(), this::compareAllRecordsAgain);
-    LongSupplier aheadMs = clockOffset::leaderClockAheadOfLocalMs;
+    ToLongFunction<Kind> aheadMs = clockOffset::aheadMs;
+    context.table().setStickTableTime(clockOffset.stickTables::convertLogTime);
     promotion =
         new LeaderPromotion(
             context,
@@ -146,9 +148,8 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     return feeds.isActiveActive();
   }
 
-  /** Returns how far the timestamps of replicated kernel records are ahead of this host's clock. */
-  public long leaderClockAheadMs() {
-    return clockOffset.leaderClockAheadOfLocalMs();
+  public LeaderClockOffset clockOffset() {
+    return clockOffset;
   }
 
   public FollowedSinks standbySyncStatus() {
@@ -200,6 +201,10 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
   }
 
   public void advancePromotion(LogStatus now) {
+    if (clockOffset.stickTables.update(cluster.members().listMembers(), context.name())
+        && context.table().count(Kind.HAPROXY) > 0) {
+      compareAllRecordsAgain();
+    }
     promotion.tick(now, cluster.mayHoldVip());
   }
 

@@ -104,7 +104,8 @@ final class MemberStatusPublisher {
                     endpoint ->
                         new MemberStatusMessage.ActiveActive(
                             endpoint.lag().toMillis(), endpoint.isRefilling()))
-                .orElse(null)));
+                .orElse(null),
+            replication.clockOffset().stickTables.aheadOfWallMs()));
   }
 
   /**
@@ -143,7 +144,8 @@ final class MemberStatusPublisher {
             registry.faultReport(),
             message.hasRecords(),
             message.lastServedMs(),
-            message.activeActive()));
+            message.activeActive(),
+            replication.clockOffset().stickTables.aheadOfWallMs()));
   }
 
   private synchronized void publish(MemberStatusMessage message) {

@@ -3,11 +3,13 @@ package io.ssyncd.node.clock;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.HostClock;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.ToLongFunction;
 import org.junit.jupiter.api.Test;
 
 class ClockAdjustedTableViewTest {
@@ -28,7 +30,8 @@ class ClockAdjustedTableViewTest {
   private static OptionalLong watermark(Scope scope, long ownErrorMs, long leadersErrorMs) {
     HostClock clock = new HostClock(() -> NOW_MS + ownErrorMs, () -> 0);
     clock.setPeerClockOffsets(List.of(NOW_MS + leadersErrorMs, NOW_MS, NOW_MS, NOW_MS));
-    return new ClockAdjustedTableView(TABLE, () -> leadersErrorMs - ownErrorMs, clock)
+    ToLongFunction<Kind> ahead = kind -> leadersErrorMs - ownErrorMs;
+    return new ClockAdjustedTableView(() -> TABLE, ahead, ahead, clock, /* isLastKnown= */ false)
         .clearedOrPurgedAtMs(scope);
   }
 

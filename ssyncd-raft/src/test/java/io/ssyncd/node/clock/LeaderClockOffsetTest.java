@@ -11,6 +11,7 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.StatusMessages;
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -44,7 +45,7 @@ class LeaderClockOffsetTest {
   }
 
   private void recordOffset() {
-    reportedOffsetsMs.add(clock.leaderClockAheadOfLocalMs());
+    reportedOffsetsMs.add(clock.aheadMs(Kind.RECENT));
   }
 
   private static ClusterMemberView.MemberInfo member(
@@ -97,9 +98,9 @@ class LeaderClockOffsetTest {
   @Test
   void tracksClockOffsetAcrossLeaderChange() {
     observeIngestingLeader("a", Duration.ofSeconds(30));
-    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).isEqualTo(30_000);
     observeIngestingLeader("b", Duration.ofSeconds(-2));
-    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(-2_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).isEqualTo(-2_000);
     assertThat(reportedOffsetsMs).containsExactly(30_000L, -2_000L);
   }
 
@@ -108,13 +109,13 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.updateClockOffsetEstimates(
         List.of(member("b", Role.LEADER, NodeState.WRITING, Duration.ofSeconds(7))), "me");
-    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).isEqualTo(30_000);
   }
 
   @Test
   void offsetWithinTheMeasurementErrorCountsAsZero() {
     observeIngestingLeader("a", LeaderClockOffset.MIN_CORRECTION);
-    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
+    assertThat(clock.aheadMs(Kind.RECENT)).isZero();
     assertThat(reportedOffsetsMs).isEmpty();
   }
 
@@ -133,10 +134,10 @@ class LeaderClockOffsetTest {
     advanceClocks(Duration.ofHours(1));
     // The former leader returns as a follower, with its clock corrected.
     observeNoLeader("a", Duration.ZERO);
-    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(30_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).isEqualTo(30_000);
     wallMs += 10_000;
     observeNoLeader("a", Duration.ofSeconds(-10));
-    assertThat(clock.leaderClockAheadOfLocalMs()).as("ours was set 10 s forward").isEqualTo(20_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).as("ours was set 10 s forward").isEqualTo(20_000);
   }
 
   @Test
@@ -144,9 +145,9 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     clock.switchToLocalClock();
     observeNoLeader("a", Duration.ofSeconds(30));
-    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
+    assertThat(clock.aheadMs(Kind.RECENT)).isZero();
     observeIngestingLeader("b", Duration.ofSeconds(3));
-    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(3_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).isEqualTo(3_000);
   }
 
   /**
@@ -158,11 +159,11 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ZERO);
     advanceClocks(Duration.ofSeconds(1));
     observeIngestingLeader("a", Duration.ofHours(1));
-    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
+    assertThat(clock.aheadMs(Kind.RECENT)).isZero();
     observeIngestingLeader("a", Duration.ofHours(1));
-    assertThat(clock.leaderClockAheadOfLocalMs()).isZero();
+    assertThat(clock.aheadMs(Kind.RECENT)).isZero();
     observeIngestingLeader("b", Duration.ofSeconds(3));
-    assertThat(clock.leaderClockAheadOfLocalMs()).as("of the next one").isEqualTo(3_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).as("of the next one").isEqualTo(3_000);
   }
 
   /**
@@ -189,7 +190,7 @@ class LeaderClockOffsetTest {
     observeIngestingLeader("a", Duration.ofSeconds(30));
     wallMs += 10_000;
     observeIngestingLeader("a", Duration.ofSeconds(20));
-    assertThat(clock.leaderClockAheadOfLocalMs()).isEqualTo(20_000);
+    assertThat(clock.aheadMs(Kind.RECENT)).isEqualTo(20_000);
   }
 
   /**

@@ -57,7 +57,8 @@ class FaultReportTest {
             FaultReport.of(FaultReport.faultsAmong(raisedBy("lb2", warnings))),
             false,
             null,
-            null));
+            null,
+            /* stickClockAheadMs= */ null));
   }
 
   private static List<Warning> raisedBy(String member, List<Warning> warnings) {

@@ -44,7 +44,8 @@ class MemberDetailsTest {
             FaultReport.NONE,
             /* hasRecords= */ false,
             /* lastServedMs= */ null,
-            /* activeActive= */ null);
+            /* activeActive= */ null,
+            /* stickClockAheadMs= */ null);
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
     LogMember member =
         new LogMember(

@@ -49,6 +49,7 @@ public final class StatusMessages {
         FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ null,
-        /* activeActive= */ null);
+        /* activeActive= */ null,
+        /* stickClockAheadMs= */ null);
   }
 }

@@ -234,7 +234,8 @@ public final class WireSamples {
         new FaultReport(List.of(new FaultReport.Fault("not-ready", "lb2", "haproxy", "text")), 3),
         /* hasRecords= */ true,
         AT_MS - 1,
-        new MemberStatusMessage.ActiveActive(250, true));
+        new MemberStatusMessage.ActiveActive(250, true),
+        /* stickClockAheadMs= */ null);
   }
 
   /** Returns a status message with each failover impact, a host feature and a release. */
@@ -266,7 +267,8 @@ public final class WireSamples {
         FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ null,
-        /* activeActive= */ null);
+        /* activeActive= */ null,
+        /* stickClockAheadMs= */ null);
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {

@@ -51,8 +51,8 @@ public enum Exemption {
   STANDBY_KEEPS_LOST_CHANGE,
 
   /**
-   * limitations.md, "HAProxy": a clock step can expire or revert entries. The history has another
-   * fault instead.
+   * limitations.md, "HAProxy": a new daemon had a wrong clock before it reached a leader. The
+   * history ends at the first client that this affects.
    */
-  CLOCK_STEP_OMITTED
+  STARTED_ALONE_WITH_WRONG_CLOCK
 }

@@ -103,7 +103,7 @@ public final class History {
       try {
         history.play();
       } catch (AssertionError e) {
-        failure = history.describe(seed, e);
+        failure = history.site.oracle.excuse(e) ? null : history.describe(seed, e);
       }
       Oracle oracle = history.site.oracle;
       return new Result(
@@ -231,11 +231,6 @@ public final class History {
       case PARTITION ->
           fail(() -> site.partition(minorityWith(host), random.nextBoolean()), site::heal);
       case STEP_CLOCK -> {
-        if (!site.proxies.toleratesClockSteps()) {
-          site.oracle.exemptions.merge(Exemption.CLOCK_STEP_OMITTED, 1L, Long::sum);
-          injectFault();
-          return;
-        }
         Duration step = Duration.ofSeconds(pick(List.of(5, 60, 3_600)) * pick(List.of(1L, -1L)));
         fail(
             () -> hostWithBadClock.stepClock(step),

@@ -51,6 +51,9 @@ final class Host implements VipWatch.HostNetworkState {
   private Duration clockError = Duration.ZERO;
   private boolean restartWhenStopped;
 
+  /** When the daemon started, or last lacked a leader while it was still learning the time. */
+  private long aloneNanos;
+
   Host(Site site, int index, boolean witness, Path directory) {
     this.site = site;
     this.index = index;
@@ -118,6 +121,7 @@ final class Host implements VipWatch.HostNetworkState {
     site.trace(name, "starts its daemon");
     process = site.simulator.newProcess(name);
     process.stepClock(clockError);
+    aloneNanos = site.nanos();
 
     log = new MemberLog(site, this, process);
     SyncNode starting =
@@ -239,6 +243,17 @@ final class Host implements VipWatch.HostNetworkState {
     if (process != null) {
       process.stepClock(step);
     }
+  }
+
+  /** Returns whether the daemon has only a wrong clock to go by. Call at every tick. */
+  boolean guessesWrongTime() {
+    Host leader = site.log.leader();
+    boolean alone =
+        process != null
+            && site.nanos() - aloneNanos < Duration.ofSeconds(2).toNanos()
+            && (leader == null || !site.isConnected(this, leader));
+    aloneNanos = alone ? site.nanos() : aloneNanos;
+    return alone && !clockError.isZero();
   }
 
   void setTrackValue(int value) {

@@ -8,6 +8,7 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.warning.WarningCatalogue;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
@@ -113,6 +114,7 @@ final class Oracle {
   /** All balancers have worked together for a while after this time. */
   private long agreedUntil = -NEVER;
 
+  private boolean wrongTimeGuessed;
   private final int[] trackValues;
   private long lastPurgeNanos = -NEVER;
 
@@ -164,10 +166,27 @@ final class Oracle {
         checkGate(host);
       }
       trackValues[i] = host.trackValue;
+      wrongTimeGuessed |= host.guessesWrongTime();
     }
     if (now - allWorkSince >= 2 * CATCH_UP_NANOS) {
       agreedUntil = now - 2 * CATCH_UP_NANOS;
     }
+  }
+
+  /**
+   * Returns whether a documented limit explains the error that ended the history, and counts it.
+   */
+  boolean excuse(AssertionError error) {
+    Throwable cause = error.getCause() == null ? error : error.getCause();
+    boolean excused =
+        wrongTimeGuessed
+            && site.proxies.feed().kind() == Kind.HAPROXY
+            && cause instanceof Violation violation
+            && violation.client >= 0;
+    if (excused) {
+      exemptions.merge(Exemption.STARTED_ALONE_WITH_WRONG_CLOCK, 1L, Long::sum);
+    }
+    return excused;
   }
 
   void onCommit(LogModel.Committed entry, long index) {

@@ -22,11 +22,6 @@ public interface ProxyKind {
   /** Returns whether clients use all balancers at once, instead of the one that holds the VIP. */
   boolean isActiveActive();
 
-  /** See {@link Exemption#CLOCK_STEP_OMITTED}. */
-  default boolean toleratesClockSteps() {
-    return true;
-  }
-
   /** Creates a host's proxy, which does not run yet. */
   Proxy newProxy(Simulator simulator, String host);
 

@@ -19,7 +19,7 @@ class NftCatchUpTest extends NftSinkFixture {
     replicateElement("10.0.0.2", 0x200, 60_000);
     sink.write(
         WriteOrder.ofOperatorRequest(
-            ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, () -> 0),
+            ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, kind -> 0),
             Set.of(),
             WriteOrder.Fence.NONE));
     putInKernel("10.0.0.2", 0x200, TIMEOUT_MS);

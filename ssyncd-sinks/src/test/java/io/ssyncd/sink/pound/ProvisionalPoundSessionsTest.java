@@ -52,7 +52,7 @@ class ProvisionalPoundSessionsTest extends PoundFixture {
                 .write(
                     WriteOrder.ofOperatorRequest(
                         ClockAdjustedTableView.ofLastKnown(
-                            MemberRuntime.system(), () -> table, () -> 0),
+                            MemberRuntime.system(), () -> table, kind -> 0),
                         Set.of(),
                         WriteOrder.Fence.NONE)))
         .allMatch(report -> report.complete());

@@ -82,7 +82,7 @@ class RecentCatchUpTest extends RecentSinkFixture {
     replicateEntry("T", v4(1), 1000);
     sink.write(
         WriteOrder.ofOperatorRequest(
-            ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, () -> 0),
+            ClockAdjustedTableView.ofLastKnown(MemberRuntime.system(), cluster::table, kind -> 0),
             Set.of(),
             WriteOrder.Fence.NONE));
     kernel.rows("T").clear();

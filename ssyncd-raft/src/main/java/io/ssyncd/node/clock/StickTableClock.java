@@ -1,0 +1,118 @@
+package io.ssyncd.node.clock;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeState;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.members.MemberStatusMessage;
+import java.util.List;
+
+/**
+ * The clock of the replicated stick entries, which ignores the steps of every wall clock. Followers
+ * copy it from the leader, and a starting member from any member that knows it. Thread-safe.
+ */
+public final class StickTableClock {
+  /** Is published by a member that has neither led nor copied the clock, and uses cluster time. */
+  static final long UNKNOWN = Long.MIN_VALUE;
+
+  /** A step shows in a member's clock samples and in its status message at different times. */
+  static final long CONFIRMATION_MS = 3000;
+
+  private static final long JUMP_MS = HostClock.LEAST_JUMP.toMillis();
+  private static final long SLACK_MS = LeaderClockOffset.MIN_CORRECTION.toMillis();
+
+  private final HostClock host;
+  private List<MemberInfo> members = List.of();
+  private volatile long aheadMs;
+  private boolean known;
+  private String copiedLeader = "";
+  private long agreedAtMs;
+  private long leaderWallBehindMs;
+  private long lastLogTimeMs;
+
+  StickTableClock(HostClock host) {
+    this.host = host;
+  }
+
+  /** Returns how far this clock is ahead of {@link HostClock#unsteppedMillis}. */
+  long aheadMs() {
+    return aheadMs;
+  }
+
+  /** Returns the value for the status message. */
+  public synchronized long aheadOfWallMs() {
+    return known ? aheadMs - host.steppedMillis() : UNKNOWN;
+  }
+
+  /** Returns whether the clock was adjusted. Call before each use of the replicated state. */
+  public synchronized boolean update(List<MemberInfo> current, String self) {
+    members = current;
+    long before = aheadMs;
+    long clusterMs = host.steppedMillis() - host.offsetFromClusterTimeMillis();
+    aheadMs = known ? aheadMs : hasOlderMember() ? host.steppedMillis() : clusterMs;
+    boolean disputed = false;
+    for (MemberInfo each : members) {
+      MemberStatusMessage status = each.statusMessage();
+      ClockOffset wall = each.member().clock();
+      Long published = status == null ? null : status.stickClockAheadMs();
+      long behindMs = published == null ? 0 : published;
+      if (status == null || wall == null || behindMs == UNKNOWN || !each.member().reachable()) {
+        continue;
+      }
+      String name = each.member().name();
+      boolean leads = each.member().role() == Role.LEADER && status.state() == NodeState.INGESTING;
+      leaderWallBehindMs = leads ? Math.max(0, behindMs) : leaderWallBehindMs;
+      if (!name.equals(self) && (leads || (!known && published != null))) {
+        long measuredMs = host.steppedMillis() + wall.ahead().toMillis() + behindMs;
+        long changeMs = Math.abs(measuredMs - aheadMs);
+        disputed = changeMs > Math.max(SLACK_MS, wall.error().toMillis());
+        boolean converted = hasOlderMember() || Math.abs(measuredMs - clusterMs) < JUMP_MS;
+        // An older leader does not publish its steps, so they are never confirmed.
+        boolean confirmed =
+            host.steadyMillis() - agreedAtMs >= CONFIRMATION_MS
+                && (published != null || changeMs < JUMP_MS);
+        if (disputed && (!known || confirmed || (converted && !name.equals(copiedLeader)))) {
+          aheadMs = measuredMs;
+        }
+        known = true;
+      }
+      copiedLeader = leads ? name : copiedLeader;
+    }
+    agreedAtMs = disputed ? agreedAtMs : host.steadyMillis();
+    return aheadMs != before;
+  }
+
+  /**
+   * Returns how far a new leader must set this clock and all entries back. It changes to its wall
+   * clock if that is close, if more members agree with it, or if an older release expects that.
+   */
+  synchronized long beginTerm() {
+    known = true;
+    long ms = aheadOfWallMs();
+    boolean change = Math.abs(ms) < JUMP_MS || countNear(0) > countNear(ms) || hasOlderMember();
+    return change && Math.abs(ms) > SLACK_MS ? ms : 0;
+  }
+
+  synchronized void setBack(long ms) {
+    aheadMs -= ms;
+  }
+
+  /** Converts the next log entry's wall-clock time. The bounds cover a step not yet published. */
+  public synchronized long convertLogTime(long atMs) {
+    long nowMs = known ? host.unsteppedMillis() + aheadMs : atMs;
+    lastLogTimeMs = Math.min(nowMs, Math.max(lastLogTimeMs, atMs + leaderWallBehindMs));
+    return lastLogTimeMs;
+  }
+
+  private int countNear(long ms) {
+    List<ClockOffset> walls = Lists.map(members, each -> each.member().clock());
+    return Lists.filter(walls, wall -> Math.abs(wall.ahead().toMillis() - ms) < JUMP_MS).size();
+  }
+
+  private boolean hasOlderMember() {
+    List<MemberStatusMessage> all = Lists.map(members, MemberInfo::statusMessage);
+    return Lists.any(all, status -> status.stickClockAheadMs() == null);
+  }
+}

@@ -1,0 +1,127 @@
+package io.ssyncd.node.clock;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.LogMember;
+import io.ssyncd.log.Role;
+import io.ssyncd.node.HostClock;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.members.MemberStatusCodec;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** All offsets in this test are relative to the true time. */
+class StickTableClockTest {
+  private static final long HOUR_MS = 3_600_000;
+
+  private long trueMs = 1_800_000_000_000L;
+  private long ownErrorMs;
+  private HostClock host;
+  private StickTableClock clock;
+
+  private void startWithError(long errorMs) {
+    ownErrorMs = errorMs;
+    host = new HostClock(() -> trueMs + ownErrorMs, () -> trueMs * 1_000_000);
+    clock = new StickTableClock(host);
+  }
+
+  /** A member that publishes null runs 1.2.0. */
+  private MemberInfo member(String name, Role role, long errorMs, @Nullable Long published) {
+    byte[] state =
+        (role == Role.LEADER ? "INGESTING" : "FOLLOWER").getBytes(StandardCharsets.UTF_8);
+    ByteBuffer status = ByteBuffer.allocate(64);
+    status.put((byte) 1).put((byte) 2).putShort((short) state.length).put(state);
+    if (published != null) {
+      status.put((byte) 37).putShort((short) 8).putLong(published);
+    }
+    var offset = new ClockOffset(Duration.ofMillis(errorMs - ownErrorMs), Duration.ofMillis(1));
+    return new MemberInfo(
+        new LogMember(name, "10.0.0.1:7777", false, true, role, true, offset, null),
+        MemberStatusCodec.decode(Arrays.copyOf(status.array(), status.position())));
+  }
+
+  /** Returns the error of the stick entries' clock after the given time with these members. */
+  private long observe(int seconds, MemberInfo... others) {
+    List<MemberInfo> members = new ArrayList<>(List.of(others));
+    members.add(member("me", Role.FOLLOWER, ownErrorMs, clock.aheadOfWallMs()));
+    for (int i = 0; i < 4 * seconds; i++) {
+      trueMs += 250;
+      boolean unused = clock.update(members, "me");
+    }
+    return host.unsteppedMillis() + clock.aheadMs() - trueMs;
+  }
+
+  private void startAndFollow() {
+    startWithError(0);
+    assertThat(observe(1, member("a", Role.LEADER, 0, 0L))).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {HOUR_MS, -HOUR_MS, -48 * HOUR_MS})
+  void ignoresTheOwnStepEvenAsTheNextLeader(long stepMs) {
+    startAndFollow();
+    ownErrorMs = stepMs;
+
+    assertThat(observe(10, member("a", Role.LEADER, 0, 0L))).isZero();
+    assertThat(host.unsteppedMillis()).isEqualTo(trueMs);
+    assertThat(clock.beginTerm()).isZero();
+    assertThat(clock.aheadOfWallMs()).isEqualTo(-stepMs);
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {HOUR_MS, -HOUR_MS, 700, -700})
+  void ignoresTheLeadersStepBeforeAndAfterItIsPublished(long stepMs) {
+    startAndFollow();
+    long beforeMs = clock.convertLogTime(trueMs);
+
+    assertThat(observe(1, member("a", Role.LEADER, stepMs, 0L))).isZero();
+    assertThat(clock.convertLogTime(trueMs + stepMs)).isBetween(beforeMs, trueMs);
+    assertThat(observe(10, member("a", Role.LEADER, stepMs, -stepMs))).isZero();
+    assertThat(clock.convertLogTime(trueMs + stepMs)).isEqualTo(trueMs);
+  }
+
+  @Test
+  void memberThatStartsWithAWrongClockCopiesAnyMemberThatKnowsTheTime() {
+    startWithError(HOUR_MS);
+
+    assertThat(observe(1, member("a", Role.FOLLOWER, 0, StickTableClock.UNKNOWN)))
+        .isEqualTo(HOUR_MS);
+    assertThat(observe(1, member("b", Role.FOLLOWER, 0, 0L))).isZero();
+    assertThat(clock.beginTerm()).isZero();
+  }
+
+  @Test
+  void followsALastingDriftOfTheLeader() {
+    startAndFollow();
+
+    assertThat(observe(4, member("a", Role.LEADER, 20, 0L))).isEqualTo(20);
+  }
+
+  @Test
+  void nextLeaderConvertsTheEntriesAfterAllClocksWereStepped() {
+    startAndFollow();
+    ownErrorMs = HOUR_MS;
+
+    assertThat(observe(10, member("a", Role.LEADER, HOUR_MS, -HOUR_MS))).isZero();
+    assertThat(clock.beginTerm()).isEqualTo(-HOUR_MS);
+  }
+
+  @Test
+  void usesEachLeadersWallClockWhileAMemberRunsAnOlderRelease() {
+    startWithError(30_000);
+
+    assertThat(observe(1, member("a", Role.LEADER, 0, null))).isZero();
+    assertThat(observe(10, member("a", Role.LEADER, -HOUR_MS, null))).isZero();
+    assertThat(observe(1, member("b", Role.LEADER, 9000, null))).isEqualTo(9000);
+    assertThat(clock.beginTerm()).isEqualTo(-21_000);
+  }
+}
