@@ -559,6 +559,15 @@ public final class LocalTables implements MirroredTables {
     oversizedKeys.put(scope, readNumber);
   }
 
+  /** Dates a use during a pause of the daemon as early as it can have happened. */
+  void onLateEntry(StickEntry entry, long pausedAtMs) {
+    TableMirror mirror = mirrors.get(entry.key().scope());
+    LocalEntry before = mirror == null ? null : mirror.get(entry.key());
+    long previousMs = before == null || before.isWrittenBySsyncd() ? 0 : before.entry().usedMs();
+    StickEntry dated = entry.withUsedMs(Math.max(pausedAtMs, previousMs));
+    onLiveEntry(mirror == null ? entry : dated, /* mayBeReplay= */ true);
+  }
+
   /**
    * Handles a use of an entry.
    *

@@ -6,12 +6,14 @@ import io.ssyncd.haproxy.peers.PeerSocket;
 import io.ssyncd.haproxy.peers.ServerDictionary;
 import io.ssyncd.haproxy.table.ChangePublisher;
 import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.Condition;
@@ -59,6 +61,11 @@ final class PeerConnection {
   private final PeerSocket socket;
   private final PeerDecoder decoder;
   private final AtomicBoolean readRequested = new AtomicBoolean(true);
+
+  /** Covers reading the updates that the socket has buffered during a pause. */
+  private final GracePeriod backlog = new GracePeriod(Duration.ofMillis(100));
+
+  private long lastExchangeMs;
   private long nextTickNanos;
   private int silentTicks;
   private boolean closed;
@@ -74,6 +81,7 @@ final class PeerConnection {
     this.runtime = runtime;
     this.nextTickNanos = runtime.nanoTime() + TICK_NANOS;
     this.config = config;
+    this.lastExchangeMs = config.nowMs();
     this.lock = runtime.newLock();
     this.progress = lock.newCondition();
     this.socket = socket;
@@ -115,9 +123,7 @@ final class PeerConnection {
     lock.lock();
     try {
       long readsBefore = session.completedReads();
-      // HAProxy repeats its unacknowledged updates at the end of a read.
-      session.inputIsLate &= session.isReading();
-      session.inputIsLate |= runtime.nanoTime() - nextTickNanos > TICK_NANOS;
+      detectPause();
       startReadIfDue();
       if (newBytes > 0) {
         silentTicks = 0;
@@ -155,6 +161,18 @@ final class PeerConnection {
       runtime.sleep(BATCHING_PAUSE);
     }
     socket.await(SelectionKey.OP_READ | (unsent ? SelectionKey.OP_WRITE : 0), waitNanos);
+  }
+
+  private void detectPause() {
+    long now = runtime.nanoTime();
+    if (now - nextTickNanos > TICK_NANOS) {
+      session.pausedAtMs = Objects.requireNonNullElse(session.pausedAtMs, lastExchangeMs);
+      backlog.restart(now);
+    } else if (!backlog.isTolerating(now) && !session.isReading()) {
+      // HAProxy repeats its unacknowledged updates at the end of a read.
+      session.pausedAtMs = null;
+    }
+    lastExchangeMs = config.nowMs();
   }
 
   private void startReadIfDue() {

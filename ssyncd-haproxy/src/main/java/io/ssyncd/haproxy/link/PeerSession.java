@@ -53,8 +53,8 @@ final class PeerSession implements PeerDecoder.Listener {
   final LocalTables tables;
   final UnknownServerRecovery recovery;
 
-  /** Whether the daemon has been paused, so that the buffered updates can have any age. */
-  boolean inputIsLate;
+  /** After a pause of the daemon, the earliest time of the buffered updates; otherwise null. */
+  @Nullable Long pausedAtMs;
 
   private final boolean onlyPeer;
   private ReadPhase phase = ReadPhase.IDLE;
@@ -297,8 +297,11 @@ final class PeerSession implements PeerDecoder.Listener {
       // HAProxy then repeats them.
       liveUpdatesSinceRead += completedReads > 0 ? 1 : 0;
       // Where the latest use wins, a late one must not seem newer than the next leader's changes.
-      boolean mayBeReplay = completedReads == 0 || (inputIsLate && tables.conflicts == null);
-      tables.onLiveEntry(entry, mayBeReplay);
+      if (pausedAtMs != null && tables.conflicts == null) {
+        tables.onLateEntry(entry, pausedAtMs);
+      } else {
+        tables.onLiveEntry(entry, /* mayBeReplay= */ completedReads == 0);
+      }
     }
   }
 

@@ -258,6 +258,26 @@ class SimulatedEndpointTest {
   }
 
   @Test
+  void serverFromAPauseDoesNotPrevailOverTheNextLeaders() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    Site.Balancer paused = site.new Balancer("b", "a");
+    paused.follow();
+    site.simulator.runFor(Duration.ofMillis(100));
+    paused.daemon.pause();
+    String older = paused.haproxy.visit("client0");
+    site.simulator.runFor(Duration.ofMillis(1500));
+    String later = leader.haproxy.visit("client0");
+    site.simulator.runFor(Duration.ofMillis(700));
+
+    paused.daemon.resume();
+    site.simulator.runFor(Duration.ofMillis(100));
+    paused.endpoint.sink().changed(List.of());
+    paused.sync();
+
+    assertThat(paused.haproxy.serverOf("client0")).isEqualTo(later).isNotEqualTo(older);
+  }
+
+  @Test
   void datesAServerAfterTheTrackedEntryOfTheSameMillisecond() throws Exception {
     Site.Balancer standby = site.new Balancer("a");
     List<SessionRecord> offered = standby.follow();
