@@ -342,8 +342,8 @@ public final class Leadership {
           log.info("The sessions that this member created without a quorum are now replicated.");
         } else {
           log.warn(
-              "This member no longer waits to replicate the sessions that it created without a"
-                  + " quorum, because {}.",
+              "This member no longer waits to lead, because {}. It forwards the sessions that it"
+                  + " created without a quorum, if it still can.",
               facts.vip().absent() ? "the VIP has left" : "its promotion has missed the deadline");
         }
       }
