@@ -51,8 +51,8 @@ public enum Exemption {
   STANDBY_KEEPS_LOST_CHANGE,
 
   /**
-   * limitations.md, "HAProxy": a new daemon had a wrong clock before it reached a leader. The
-   * history ends at the first client that this affects.
+   * limitations.md: a new daemon had a wrong clock before it reached a leader. The history ends at
+   * the first client that this affects.
    */
   STARTED_ALONE_WITH_WRONG_CLOCK
 }

@@ -391,10 +391,13 @@ final class Oracle {
               || Objects.equals(client.lastServer, client.committedServer),
           number,
           "The session that client %d uses is not committed.");
-      require(
-          client.committedServer != null || !mustBeReplicated(client),
-          number,
-          "The session of client %d was never replicated, although its balancer kept running.");
+      if (client.committedServer == null && mustBeReplicated(client)) {
+        require(
+            wrongTimeGuessed && lastPurgeNanos != -NEVER,
+            number,
+            "The session of client %d was never replicated, although its balancer kept running.");
+        exemptions.merge(Exemption.STARTED_ALONE_WITH_WRONG_CLOCK, 1L, Long::sum);
+      }
       for (Host host : site.balancers()) {
         require(
             (client.committedServer == null && !client.purged)
