@@ -103,7 +103,9 @@ public final class HostClock {
   /** Returns the time with which the local endpoint of a kind would stamp a record now. */
   public long recordTimeMillis(Kind kind) {
     long wallMs = millis() + (kind.hasMonotonicTimestamps() ? behindMillis() : 0);
-    return kind.isProxy() ? clusterTimeMillis() : kind == Kind.HAPROXY ? unsteppedMillis() : wallMs;
+    return kind.isProxy()
+        ? clusterTimeMillis()
+        : kind.ignoresClockSteps() ? unsteppedMillis() : wallMs;
   }
 
   /** Returns the process-wide instance that uses the system clocks. */

@@ -80,6 +80,11 @@ public enum Kind {
     return this == HTTP || this == HAPROXY;
   }
 
+  /** Returns whether this kind's timestamps ignore all steps of the wall clock. */
+  public boolean ignoresClockSteps() {
+    return this == HAPROXY;
+  }
+
   /** Returns whether a reload replaces the proxy's process, which inherits the records. */
   public boolean isInheritedAtReload() {
     return this == HAPROXY;

@@ -1,7 +1,6 @@
 package io.ssyncd.table;
 
 import io.ssyncd.log.Entry;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import java.util.Iterator;
@@ -9,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.function.LongUnaryOperator;
 
 /**
  * Remembers when replicated records were deleted, so that stale copies in a member's kernel or
@@ -36,18 +36,28 @@ final class DeletionHistory {
   /** No deletion of a record other than a Pound session is missing after this time. */
   private long completeSinceMs = NEVER;
 
-  /**
-   * Records the deletions in an applied log entry, using the time at which the entry was proposed.
-   */
-  synchronized void onEntryApplied(Entry entry, long proposedAtMs, long stickTimeMs) {
+  /** Records the deletions in an applied log entry, with the time of its proposal. */
+  synchronized void onEntryApplied(Entry entry, long proposedAtMs, LongUnaryOperator toStickTime) {
+    // A purge's own time is right even if the leader's clock is behind.
+    long purgedMs =
+        entry instanceof Entry.Command command
+            ? ClearOrPurgeWatermark.decodeFromRequestId(command.request())
+                .map(ClearOrPurgeWatermark::atMs)
+                .orElse(NEVER)
+            : NEVER;
+    long stickTimeMs = toStickTime.applyAsLong(Math.max(proposedAtMs, purgedMs));
     if (completeSinceMs == NEVER || deletesUnnamedRecords(entry)) {
       completeSinceMs = Math.max(completeSinceMs, stickTimeMs);
     }
-    if (entry instanceof Entry.Batch batch) {
-      recordDeletions(batch.mutations(), DeletionOrigin.SOURCE, proposedAtMs, stickTimeMs);
-    } else if (entry instanceof Entry.Purge purge) {
-      recordDeletions(purge.deletes(), DeletionOrigin.OPERATOR, proposedAtMs, stickTimeMs);
-    } else if (entry instanceof Entry.Command command
+    List<Mutation> changes = entry instanceof Entry.Batch batch ? batch.mutations() : List.of();
+    for (Mutation mutation : entry instanceof Entry.Purge purge ? purge.deletes() : changes) {
+      if (mutation instanceof Mutation.Delete delete
+          && (entry instanceof Entry.Purge || !delete.key().kind().isProxy())) {
+        long atMs = delete.key().kind().ignoresClockSteps() ? stickTimeMs : proposedAtMs;
+        recordDeletion(deletedAtMsByKey, delete.key(), atMs);
+      }
+    }
+    if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear
         && clear.kind().isProxy()) {
       recordDeletion(
@@ -74,17 +84,6 @@ final class DeletionHistory {
     return completeSinceMs == NEVER ? OptionalLong.empty() : OptionalLong.of(completeSinceMs);
   }
 
-  private void recordDeletions(
-      List<Mutation> mutations, DeletionOrigin deletedBy, long proposedAtMs, long stickTimeMs) {
-    for (Mutation mutation : mutations) {
-      if (mutation instanceof Mutation.Delete delete
-          && (deletedBy == DeletionOrigin.OPERATOR || !delete.key().kind().isProxy())) {
-        long atMs = delete.key().kind() == Kind.HAPROXY ? stickTimeMs : proposedAtMs;
-        recordDeletion(deletedAtMsByKey, delete.key(), atMs);
-      }
-    }
-  }
-
   private <K> void recordDeletion(Map<K, Long> times, K key, long proposedAtMs) {
     times.remove(key);
     times.put(key, proposedAtMs);
@@ -103,10 +102,5 @@ final class DeletionHistory {
       at = Math.max(at, clearedAtMsByFarm.getOrDefault(key.scope().name(), NEVER));
     }
     return at == NEVER ? OptionalLong.empty() : OptionalLong.of(at);
-  }
-
-  private enum DeletionOrigin {
-    SOURCE,
-    OPERATOR
   }
 }

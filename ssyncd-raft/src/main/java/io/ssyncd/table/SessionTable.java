@@ -167,7 +167,7 @@ public final class SessionTable implements TableView, StateMachine {
       state.appliedIndex = index;
       // A reader that misses a record must also find its deletion.
       if (entry != null && outcome == Outcome.APPLIED) {
-        deletionHistory.onEntryApplied(entry, atMs, stickTableTime.applyAsLong(atMs));
+        deletionHistory.onEntryApplied(entry, atMs, stickTableTime);
       }
     } finally {
       lock.writeLock().unlock();

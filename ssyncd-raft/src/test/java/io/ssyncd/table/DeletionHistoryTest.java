@@ -31,19 +31,19 @@ class DeletionHistoryTest {
   @Test
   void remembersPurgedSessionsButNotOrdinaryDeletions() {
     List<Mutation> ended = List.of(new Mutation.Delete(session("shop", "a")));
-    dropped.onEntryApplied(new Entry.Batch("lb1", 1, 1, ended), 100);
+    dropped.onEntryApplied(new Entry.Batch("lb1", 1, 1, ended), 100, atMs -> atMs);
     assertThat(dropped.lastDeletedAtMs(session("shop", "a"))).isEmpty();
-    dropped.onEntryApplied(new Entry.Purge(ended, 0, false), 200);
+    dropped.onEntryApplied(new Entry.Purge(ended, 0, false), 200, atMs -> atMs);
     assertThat(dropped.lastDeletedAtMs(session("shop", "a"))).hasValue(200);
     assertThat(dropped.lastDeletedAtMs(session("shop", "b"))).isEmpty();
   }
 
   @Test
   void remembersWhenFarmsWereCleared() {
-    dropped.onEntryApplied(clear(Scope.farm("shop")), 100);
+    dropped.onEntryApplied(clear(Scope.farm("shop")), 100, atMs -> atMs);
     assertThat(dropped.lastDeletedAtMs(session("shop", "a"))).hasValue(100);
     assertThat(dropped.lastDeletedAtMs(session("api", "a"))).isEmpty();
-    dropped.onEntryApplied(clear(null), 200);
+    dropped.onEntryApplied(clear(null), 200, atMs -> atMs);
     assertThat(dropped.lastDeletedAtMs(session("api", "a"))).hasValue(200);
     assertThat(dropped.lastDeletedAtMs(session("shop", "a"))).hasValue(200);
   }

@@ -21,11 +21,6 @@ public enum OverrideKind {
     }
 
     @Override
-    public boolean allowsBlanksInNames() {
-      return false;
-    }
-
-    @Override
     RuntimeState newState(
         MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession) {
       return new ServerStates(config, succession);
@@ -60,19 +55,9 @@ public enum OverrideKind {
     }
 
     @Override
-    public boolean allowsBlanksInNames() {
-      return true;
-    }
-
-    @Override
     RuntimeState newState(
         MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession) {
       return new MapStates(runtime, config.selection(), succession);
-    }
-
-    @Override
-    Fields describeKey(String key) {
-      return Fields.of("key", key);
     }
 
     @Override
@@ -120,14 +105,18 @@ public enum OverrideKind {
   public abstract String settingHelpText();
 
   /** Returns whether the name of a scope, and thus a pattern in the setting, may contain blanks. */
-  public abstract boolean allowsBlanksInNames();
+  public boolean allowsBlanksInNames() {
+    return this == MAPS;
+  }
 
   /** Returns the state of an HAProxy process that has not been read yet. */
   abstract RuntimeState newState(
       MemberRuntime runtime, OverrideConfig config, RuntimeState.Succession succession);
 
   /** Returns the fields by which commands show and select a key. */
-  abstract Fields describeKey(String key);
+  Fields describeKey(String key) {
+    return Fields.of("key", key);
+  }
 
   /** Returns the metrics for a {@link RuntimeState#size}. */
   abstract List<Figure> figures(int size);

@@ -149,7 +149,7 @@ public final class OperatorCommands {
 
   public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return purges.purge(filter, replication.clockOffset().aheadMs(Kind.HAPROXY), dryRun);
+    return purges.purge(filter, replication.clockOffset().stickTables.aheadMs(), dryRun);
   }
 
   public long lastCompletedPurgeIndex() {

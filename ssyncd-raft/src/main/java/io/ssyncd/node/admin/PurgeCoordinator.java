@@ -15,7 +15,6 @@ import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.runtime.MemberRuntime;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
@@ -142,7 +141,8 @@ final class PurgeCoordinator implements TableListener {
     for (Map.Entry<Scope, List<SessionRecord>> scope : copy.records().entrySet()) {
       List<Mutation> deletes = new ArrayList<>();
       for (SessionRecord record : scope.getValue()) {
-        if (filter.test(record.key().kind() == Kind.HAPROXY ? record.later(toWallMs) : record)) {
+        if (filter.test(
+            record.key().kind().ignoresClockSteps() ? record.later(toWallMs) : record)) {
           deletes.add(new Mutation.Delete(record.key()));
         }
       }

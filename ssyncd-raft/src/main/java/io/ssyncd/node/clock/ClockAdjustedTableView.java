@@ -1,6 +1,6 @@
 package io.ssyncd.node.clock;
 
-import com.google.common.collect.Lists;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
@@ -9,6 +9,8 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.util.AbstractList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -56,7 +58,8 @@ public record ClockAdjustedTableView(
 
   @Override
   public OptionalLong deletionsKnownSinceMs() {
-    return shift(table.get().deletionsKnownSinceMs(), -aheadMs.applyAsLong(Kind.HAPROXY));
+    Kind stickKind = Lists.filter(List.of(Kind.values()), Kind::ignoresClockSteps).get(0);
+    return shift(table.get().deletionsKnownSinceMs(), -aheadMs.applyAsLong(stickKind));
   }
 
   private static OptionalLong shift(OptionalLong time, long ms) {
@@ -78,7 +81,7 @@ public record ClockAdjustedTableView(
         clock.offsetFromClusterTimeMillis()
             + (kind.hasMonotonicTimestamps() ? clock.behindMillis() : 0);
     long aheadOfLeaderMs = -aheadMs.applyAsLong(kind);
-    if (kind == Kind.HAPROXY) {
+    if (kind.ignoresClockSteps()) {
       long driftMs =
           clock.unsteppedMillis() + aheadOfEndpointMs.applyAsLong(kind) - clock.clusterTimeMillis();
       return aheadOfLeaderMs + (Math.abs(driftMs) < HostClock.LEAST_JUMP.toMillis() ? 0 : driftMs);
@@ -113,8 +116,26 @@ public record ClockAdjustedTableView(
   public List<SessionRecord> records(Scope scope) {
     List<SessionRecord> held = table.get().records(scope);
     long ahead = aheadMs.applyAsLong(scope.kind());
+    if (scope.kind().isProxy() || ahead == 0) {
+      return held;
+    }
     // The conversion is lazy, because periodic checks read only the size or a few records.
-    return ahead == 0 ? held : Lists.transform(held, record -> record.later(-ahead));
+    return new AbstractList<>() {
+      @Override
+      public SessionRecord get(int index) {
+        return held.get(index).later(-ahead);
+      }
+
+      @Override
+      public Iterator<SessionRecord> iterator() {
+        return held.stream().map(record -> record.later(-ahead)).iterator();
+      }
+
+      @Override
+      public int size() {
+        return held.size();
+      }
+    };
   }
 
   @Override

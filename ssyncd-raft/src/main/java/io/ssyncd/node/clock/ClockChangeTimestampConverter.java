@@ -64,7 +64,7 @@ public final class ClockChangeTimestampConverter {
 
   /** Returns the offset that remains after the conversion, and applies to the leader's changes. */
   public long ingestAheadMs(Kind kind) {
-    return kind == Kind.HAPROXY ? clock.aheadMs(kind) : 0;
+    return kind.ignoresClockSteps() ? clock.aheadMs(kind) : 0;
   }
 
   /**
@@ -80,18 +80,18 @@ public final class ClockChangeTimestampConverter {
     stickShiftMs = currentRun == null ? clock.stickTables.beginTerm() : 0;
     CompletableFuture<Void> done = new CompletableFuture<>();
     currentRun = done;
-    long ahead = clock.aheadMs(Kind.RECENT);
-    if (ahead == 0 && (stickShiftMs == 0 || table.count(Kind.HAPROXY) == 0)) {
-      finish(done);
-      return done;
-    }
+    long ahead = clock.aheadMs;
     List<SessionRecord> records = new ArrayList<>();
     for (Scope scope : table.counts().keySet()) {
-      long shiftMs = scope.kind() == Kind.HAPROXY ? stickShiftMs : ahead;
+      long shiftMs = scope.kind().ignoresClockSteps() ? stickShiftMs : ahead;
       // Overrides never expire, and a converted copy could overwrite a member's newer proposal.
       if (shiftMs != 0 && !scope.kind().isProxy() && !scope.kind().isOverride()) {
         table.records(scope).forEach(record -> records.add(record.later(-shiftMs)));
       }
+    }
+    if (ahead == 0 && records.isEmpty()) {
+      finish(done);
+      return done;
     }
     log.info(
         "The timestamps of {} kernel records are {} ms ahead of this host's clock. Correcting the"

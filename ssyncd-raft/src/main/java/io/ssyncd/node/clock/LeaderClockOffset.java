@@ -73,7 +73,8 @@ public final class LeaderClockOffset {
    */
   private final Map<String, Long> peersAheadOfMonotonicMs = new HashMap<>();
 
-  private volatile long aheadMs;
+  /** The offset of the kinds that use the leader's wall clock. */
+  volatile long aheadMs;
 
   /** The leader whose clock timestamped the records; null if unknown or if it is this member. */
   private @Nullable String ingestingLeader;
@@ -105,7 +106,7 @@ public final class LeaderClockOffset {
 
   /** Returns how far a kind's replicated timestamps are ahead of those of its local endpoint. */
   public long aheadMs(Kind kind) {
-    return kind == Kind.HAPROXY ? stickTables.aheadMs() : aheadMs;
+    return kind.ignoresClockSteps() ? stickTables.aheadMs() : aheadMs;
   }
 
   /**

@@ -27,7 +27,7 @@ public final class StickTableClock {
   private List<MemberInfo> members = List.of();
   private volatile long aheadMs;
   private boolean known;
-  private String copiedLeader = "";
+  private String leader = "";
   private long agreedAtMs;
   private long leaderWallBehindMs;
   private long lastLogTimeMs;
@@ -37,7 +37,7 @@ public final class StickTableClock {
   }
 
   /** Returns how far this clock is ahead of {@link HostClock#unsteppedMillis}. */
-  long aheadMs() {
+  public long aheadMs() {
     return aheadMs;
   }
 
@@ -52,6 +52,7 @@ public final class StickTableClock {
     long before = aheadMs;
     long clusterMs = host.steppedMillis() - host.offsetFromClusterTimeMillis();
     aheadMs = known ? aheadMs : hasOlderMember() ? host.steppedMillis() : clusterMs;
+    boolean starting = !known;
     boolean disputed = false;
     for (MemberInfo each : members) {
       MemberStatusMessage status = each.statusMessage();
@@ -64,7 +65,7 @@ public final class StickTableClock {
       String name = each.member().name();
       boolean leads = each.member().role() == Role.LEADER && status.state() == NodeState.INGESTING;
       leaderWallBehindMs = leads ? Math.max(0, behindMs) : leaderWallBehindMs;
-      if (!name.equals(self) && (leads || (!known && published != null))) {
+      if (!name.equals(self) && (leads || (starting && published != null))) {
         long measuredMs = host.steppedMillis() + wall.ahead().toMillis() + behindMs;
         long changeMs = Math.abs(measuredMs - aheadMs);
         disputed = changeMs > Math.max(SLACK_MS, wall.error().toMillis());
@@ -73,14 +74,15 @@ public final class StickTableClock {
         boolean confirmed =
             host.steadyMillis() - agreedAtMs >= CONFIRMATION_MS
                 && (published != null || changeMs < JUMP_MS);
-        if (disputed && (!known || confirmed || (converted && !name.equals(copiedLeader)))) {
-          aheadMs = measuredMs;
-        }
+        // A starting member prefers the copy that is closest to cluster time, in case of a step.
+        boolean closer = !known || Math.abs(measuredMs - clusterMs) < Math.abs(aheadMs - clusterMs);
+        boolean accepted = starting ? closer : confirmed || (converted && !name.equals(leader));
+        aheadMs = disputed && accepted ? measuredMs : aheadMs;
         known = true;
       }
-      copiedLeader = leads ? name : copiedLeader;
+      leader = leads && !starting ? name : leader;
     }
-    agreedAtMs = disputed ? agreedAtMs : host.steadyMillis();
+    agreedAtMs = disputed && !starting ? agreedAtMs : host.steadyMillis();
     return aheadMs != before;
   }
 
@@ -101,7 +103,7 @@ public final class StickTableClock {
 
   /** Converts the next log entry's wall-clock time. The bounds cover a step not yet published. */
   public synchronized long convertLogTime(long atMs) {
-    long nowMs = known ? host.unsteppedMillis() + aheadMs : atMs;
+    long nowMs = Math.max(host.unsteppedMillis() + aheadMs, known ? 0 : atMs);
     lastLogTimeMs = Math.min(nowMs, Math.max(lastLogTimeMs, atMs + leaderWallBehindMs));
     return lastLogTimeMs;
   }

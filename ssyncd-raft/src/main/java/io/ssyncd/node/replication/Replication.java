@@ -3,6 +3,7 @@ package io.ssyncd.node.replication;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.NodeConfig;
@@ -202,7 +203,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
 
   public void advancePromotion(LogStatus now) {
     if (clockOffset.stickTables.update(cluster.members().listMembers(), context.name())
-        && context.table().count(Kind.HAPROXY) > 0) {
+        && Lists.any(context.table().counts().keySet(), each -> each.kind().ignoresClockSteps())) {
       compareAllRecordsAgain();
     }
     promotion.tick(now, cluster.mayHoldVip());

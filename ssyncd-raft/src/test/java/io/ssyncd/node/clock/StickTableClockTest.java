@@ -100,6 +100,22 @@ class StickTableClockTest {
   }
 
   @Test
+  void replayDatesAnEntryOfASlowLeaderAfterItsPredecessor() {
+    startWithError(0);
+
+    assertThat(clock.convertLogTime(trueMs - 9000)).isEqualTo(trueMs - 9000);
+    assertThat(clock.convertLogTime(trueMs - HOUR_MS)).isEqualTo(trueMs - 9000);
+  }
+
+  @Test
+  void startingMemberDoesNotCopyAnUnpublishedStep() {
+    startWithError(0);
+
+    assertThat(observe(1, member("a", Role.LEADER, HOUR_MS, 0L), member("b", Role.FOLLOWER, 0, 0L)))
+        .isZero();
+  }
+
+  @Test
   void followsALastingDriftOfTheLeader() {
     startAndFollow();
 
