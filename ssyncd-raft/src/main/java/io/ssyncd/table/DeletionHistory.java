@@ -36,6 +36,8 @@ final class DeletionHistory {
   /** No deletion of a record other than a Pound session is missing after this time. */
   private long completeSinceMs = NEVER;
 
+  private long lastStickTimeMs = NEVER;
+
   /** Records the deletions in an applied log entry, with the time of its proposal. */
   synchronized void onEntryApplied(Entry entry, long proposedAtMs, LongUnaryOperator toStickTime) {
     // A purge's own time is right even if the leader's clock is behind.
@@ -46,6 +48,13 @@ final class DeletionHistory {
                 .orElse(NEVER)
             : NEVER;
     long stickTimeMs = toStickTime.applyAsLong(Math.max(proposedAtMs, purgedMs));
+    if (stickTimeMs + 1000 < lastStickTimeMs) {
+      // The clock was set back. A deletion in the future would hide each new use of its key.
+      long backMs = lastStickTimeMs - stickTimeMs;
+      deletedAtMsByKey.replaceAll((key, ms) -> key.kind().ignoresClockSteps() ? ms - backMs : ms);
+      completeSinceMs = Math.min(completeSinceMs, stickTimeMs);
+    }
+    lastStickTimeMs = stickTimeMs;
     if (completeSinceMs == NEVER || deletesUnnamedRecords(entry)) {
       completeSinceMs = Math.max(completeSinceMs, stickTimeMs);
     }

@@ -133,7 +133,7 @@ public final class SessionTable implements TableView, StateMachine {
     state = new TableState(Collections.unmodifiableSortedMap(new TreeMap<>(services)));
   }
 
-  /** Sets the conversion from a log entry's time to the clock of the stick entries. */
+  /** Internal API. Sets the conversion from a log entry's time to the stick entries' clock. */
   public void setStickTableTime(LongUnaryOperator conversion) {
     stickTableTime = conversion;
   }

@@ -1,9 +1,14 @@
 package io.ssyncd.haproxy.model;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.simulation.Exemption;
 import io.ssyncd.node.simulation.Histories;
+import io.ssyncd.node.simulation.History;
 import io.ssyncd.node.simulation.ProxyKind;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
@@ -11,6 +16,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs whole clusters with the real HAProxy endpoints and {@link HaproxyProxies}. {@link Histories}
@@ -44,5 +51,22 @@ class HaproxySimulationTest {
   private static Supplier<ProxyKind> alternatingModes() {
     AtomicInteger round = new AtomicInteger();
     return () -> new HaproxyProxies(/* activeActive= */ round.getAndIncrement() % 2 == 0);
+  }
+
+  @Tag("haproxy")
+  @ParameterizedTest
+  @CsvSource({"false, 1", "false, -1", "true, 1", "true, -1"})
+  void entriesSurviveAStepOfAllClocksAndALaterRestart(boolean activeActive, int hours) {
+    History.Result result =
+        History.runWithLateNtp(
+            Long.getLong("ssyncd.seed", 1),
+            new HaproxyProxies(activeActive),
+            Duration.ofHours(hours));
+
+    assertThat(result.failure()).isNull();
+    assertThat(result.exemptions()).doesNotContainKey(Exemption.STARTED_ALONE_WITH_WRONG_CLOCK);
+    assertThat(result.trace())
+        .filteredOn(line -> line.contains("a step of most clocks"))
+        .hasSize(1);
   }
 }

@@ -264,9 +264,12 @@ class SimulatedEndpointTest {
     paused.follow();
     site.simulator.runFor(Duration.ofMillis(100));
     paused.daemon.pause();
-    String older = paused.haproxy.visit("client0");
+    for (int i = 0; i < 30; i++) {
+      paused.haproxy.visit("client" + i);
+    }
+    SortedMap<String, String> older = paused.haproxy.assignments();
     site.simulator.runFor(Duration.ofMillis(1500));
-    String later = leader.haproxy.visit("client0");
+    SortedMap<String, String> later = leader.populate(30);
     site.simulator.runFor(Duration.ofMillis(700));
 
     paused.daemon.resume();
@@ -274,7 +277,7 @@ class SimulatedEndpointTest {
     paused.endpoint.sink().changed(List.of());
     paused.sync();
 
-    assertThat(paused.haproxy.serverOf("client0")).isEqualTo(later).isNotEqualTo(older);
+    assertThat(paused.haproxy.assignments()).isEqualTo(later).isNotEqualTo(older);
   }
 
   @Test

@@ -94,12 +94,17 @@ public final class ClockChangeTimestampConverter {
       return done;
     }
     log.info(
-        "The timestamps of {} kernel records are {} ms ahead of this host's clock. Correcting the"
+        "The timestamps of {} records are {} ms ahead of this host's clock. Correcting the"
             + " timestamps and replicating the records again.",
         records.size(),
         ahead == 0 ? stickShiftMs : ahead);
     submit(records, done);
     return done;
+  }
+
+  /** Returns whether this term has converted the timestamps, but the clocks were stepped since. */
+  public boolean isOutdated() {
+    return currentRun != null && currentRun.isDone() && clock.stickTables.isOutvoted();
   }
 
   private void finish(CompletableFuture<Void> done) {

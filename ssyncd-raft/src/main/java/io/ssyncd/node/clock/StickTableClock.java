@@ -3,10 +3,12 @@ package io.ssyncd.node.clock;
 import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
+import java.time.Duration;
 import java.util.List;
 
 /**
@@ -24,6 +26,7 @@ public final class StickTableClock {
   private static final long SLACK_MS = LeaderClockOffset.MIN_CORRECTION.toMillis();
 
   private final HostClock host;
+  private final GracePeriod outvoted = new GracePeriod(Duration.ofSeconds(10));
   private List<MemberInfo> members = List.of();
   private volatile long aheadMs;
   private boolean known;
@@ -63,24 +66,29 @@ public final class StickTableClock {
         continue;
       }
       String name = each.member().name();
+      boolean usesWallClock = Math.abs(behindMs) < JUMP_MS;
       boolean leads = each.member().role() == Role.LEADER && status.state() == NodeState.INGESTING;
       leaderWallBehindMs = leads ? Math.max(0, behindMs) : leaderWallBehindMs;
       if (!name.equals(self) && (leads || (starting && published != null))) {
         long measuredMs = host.steppedMillis() + wall.ahead().toMillis() + behindMs;
         long changeMs = Math.abs(measuredMs - aheadMs);
         disputed = changeMs > Math.max(SLACK_MS, wall.error().toMillis());
-        boolean converted = hasOlderMember() || Math.abs(measuredMs - clusterMs) < JUMP_MS;
-        // An older leader does not publish its steps, so they are never confirmed.
+        boolean isClusterTime = Math.abs(measuredMs - clusterMs) < JUMP_MS;
+        boolean converted = isClusterTime || (usesWallClock && hasOlderMember());
+        // An older leader publishes no steps. It follows forward ones, and hides backward ones.
         boolean confirmed =
             host.steadyMillis() - agreedAtMs >= CONFIRMATION_MS
-                && (published != null || changeMs < JUMP_MS);
+                && (published != null
+                    || changeMs < JUMP_MS
+                    || (isClusterTime && measuredMs > aheadMs));
         // A starting member prefers the copy that is closest to cluster time, in case of a step.
         boolean closer = !known || Math.abs(measuredMs - clusterMs) < Math.abs(aheadMs - clusterMs);
         boolean accepted = starting ? closer : confirmed || (converted && !name.equals(leader));
         aheadMs = disputed && accepted ? measuredMs : aheadMs;
         known = true;
       }
-      leader = leads && !starting ? name : leader;
+      // A leader with another clock than its wall clock may convert the entries at any time.
+      leader = !leads || starting ? leader : usesWallClock ? name : "";
     }
     agreedAtMs = disputed && !starting ? agreedAtMs : host.steadyMillis();
     return aheadMs != before;
@@ -92,9 +100,20 @@ public final class StickTableClock {
    */
   synchronized long beginTerm() {
     known = true;
+    outvoted.reset();
     long ms = aheadOfWallMs();
     boolean change = Math.abs(ms) < JUMP_MS || countNear(0) > countNear(ms) || hasOlderMember();
     return change && Math.abs(ms) > SLACK_MS ? ms : 0;
+  }
+
+  /**
+   * Returns whether most wall clocks have been stepped, as by NTP after a boot. The leader must
+   * then convert the entries, because backups and restarted clusters go by the wall clocks.
+   */
+  synchronized boolean isOutvoted() {
+    long ms = aheadOfWallMs();
+    boolean differs = known && Math.abs(ms) >= JUMP_MS && 2 * countNear(0) > members.size();
+    return outvoted.update(differs, host.steadyMillis() * 1_000_000);
   }
 
   synchronized void setBack(long ms) {

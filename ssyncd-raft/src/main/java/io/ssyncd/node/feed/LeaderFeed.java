@@ -171,6 +171,10 @@ public final class LeaderFeed {
     return merged;
   }
 
+  boolean mustConvertTimestampsAgain() {
+    return feed().kind().ignoresClockSteps() && rebase.isOutdated();
+  }
+
   PromotionPhase promotionPhase() {
     return phase;
   }

@@ -1,5 +1,6 @@
 package io.ssyncd.node.feed;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
@@ -164,6 +165,10 @@ public final class LeaderFeeds {
         feed.resync();
       }
     }
+  }
+
+  public boolean mustConvertTimestampsAgain() {
+    return Lists.any(feeds.values(), LeaderFeed::mustConvertTimestampsAgain);
   }
 
   /** Starts an import of external records. The import ends with this leader's term. */

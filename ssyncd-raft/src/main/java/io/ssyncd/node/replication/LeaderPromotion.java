@@ -441,6 +441,9 @@ public final class LeaderPromotion {
       publishState(NodeState.FOLLOWER);
       startPromotion();
     }
+    if (status.quorum() && feeds != null && feeds.mustConvertTimestampsAgain()) {
+      abortPromotionAndRetryAfterBackoff("the stick entries must follow a step of most clocks");
+    }
     quorum = status.quorum();
     vipMayBeHere = vipMayBeOnThisHost;
     advancePromotion();

@@ -116,6 +116,23 @@ class StickTableClockTest {
   }
 
   @Test
+  void followsAnOlderLeaderWhoseClockIsCorrectedForward() {
+    startWithError(0);
+    observe(1, member("a", Role.LEADER, -60_000, null));
+
+    assertThat(observe(5, member("a", Role.LEADER, 0, null))).isZero();
+  }
+
+  @Test
+  void followsAConversionWithinATermAtOnce() {
+    startAndFollow();
+    ownErrorMs = HOUR_MS;
+    observe(10, member("a", Role.LEADER, HOUR_MS, -HOUR_MS));
+
+    assertThat(observe(1, member("a", Role.LEADER, HOUR_MS, 0L))).isEqualTo(HOUR_MS);
+  }
+
+  @Test
   void followsALastingDriftOfTheLeader() {
     startAndFollow();
 

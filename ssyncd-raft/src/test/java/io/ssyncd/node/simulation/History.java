@@ -94,6 +94,16 @@ public final class History {
   }
 
   public static Result run(long seed, ProxyKind proxies, boolean withTrace) {
+    return run(seed, proxies, withTrace, History::play);
+  }
+
+  /** All hosts boot with the same wrong clock. NTP corrects them, and later they lose power. */
+  public static Result runWithLateNtp(long seed, ProxyKind proxies, Duration step) {
+    return run(seed, proxies, /* withTrace= */ true, history -> history.playLateNtp(step));
+  }
+
+  private static Result run(
+      long seed, ProxyKind proxies, boolean withTrace, Consumer<History> script) {
     Path directory = createDirectory();
     // Neighbouring seeds of java.util.Random begin with similar numbers.
     try (Simulator simulator = new Simulator(new SplittableRandom(seed).nextLong());
@@ -101,7 +111,7 @@ public final class History {
       History history = new History(simulator, trace, proxies, directory);
       AssertionError failure = null;
       try {
-        history.play();
+        script.accept(history);
       } catch (AssertionError e) {
         failure = history.site.oracle.excuse(e) ? null : history.describe(seed, e);
       }
@@ -173,6 +183,22 @@ public final class History {
     repairEverything();
     simulator.after(Duration.ofSeconds(25), this::drillIfAHandoverFailed);
     simulator.runFor(LENGTH.minus(ALL_REPAIRED));
+    site.oracle.checkSettled(CALM);
+  }
+
+  private void playLateNtp(Duration step) {
+    for (Host host : site.hosts) {
+      host.boot();
+      simulator.after(
+          FIRST_FAULT.plus(between(Duration.ZERO, Duration.ofSeconds(5))),
+          () -> host.stepClock(step));
+      simulator.after(LAST_FAULT, () -> fail(host::cutPower, host::boot));
+    }
+    for (int number = 0; number < CLIENTS; number++) {
+      int client = number;
+      simulator.after(Duration.ofSeconds(number), () -> visit(client, FIRST_FAULT, LENGTH));
+    }
+    simulator.runFor(LENGTH);
     site.oracle.checkSettled(CALM);
   }
 
