@@ -17,7 +17,6 @@ import io.ssyncd.node.diff.TableDiffs;
 import io.ssyncd.node.handover.VerifiedHandovers;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
-import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.lifecycle.NodeComponents;
 import io.ssyncd.node.lifecycle.NodeShutdown;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -711,10 +710,5 @@ public final class SyncNode implements AutoCloseable {
    */
   boolean hasCaughtUpWithLogSinceStartup() {
     return started().cluster().replica().isCaughtUp();
-  }
-
-  /** Returns the counters of ingested batches and changes. For tests. */
-  IngestCounters ingestCounters() {
-    return started().replication().ingestCounters();
   }
 }

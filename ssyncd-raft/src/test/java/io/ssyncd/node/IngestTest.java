@@ -119,8 +119,7 @@ class IngestTest {
     pound.putRecord(session("l", 1));
     cluster.awaitSessionCountOnAll(2);
     assertThat(batches()).extracting(Entry.Batch::sequence).containsExactly(1L, 1L, 1L, 1L, 2L);
-    assertThat(cluster.node("a").ingestCounters().duplicateBatchCount()).isEqualTo(1);
-    assertThat(cluster.node("a").ingestCounters().committedChangeCount()).isEqualTo(2);
+    assertThat(cluster.node("a").mutations()).isEqualTo(2);
   }
 
   @Test
@@ -129,7 +128,7 @@ class IngestTest {
     cluster.log.loseProposals("a", 3);
     pound.putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
-    assertThat(cluster.node("a").ingestCounters().batchRetryCount()).isEqualTo(3);
+    assertThat(batches()).extracting(Entry.Batch::sequence).containsExactly(1L);
   }
 
   @Test

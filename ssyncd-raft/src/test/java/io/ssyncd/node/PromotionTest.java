@@ -315,7 +315,7 @@ class PromotionTest extends PromotionFixture {
     long epoch = cluster.node("a").table().epoch();
     cluster.log.acknowledgeWithoutCommitting("a", 1);
     cluster.farmEndpoint("a").putRecord(session("never committed", 1));
-    time.awaitThat(() -> cluster.node("a").ingestCounters().committedChangeCount() == 2);
+    time.awaitThat(() -> cluster.node("a").status().queues().get(0).depth() == 0);
     cluster.farmEndpoint("a").putRecord(session("own", 2));
     cluster.awaitSessionCountOnAll(3);
     cluster.awaitState("a", NodeState.INGESTING);

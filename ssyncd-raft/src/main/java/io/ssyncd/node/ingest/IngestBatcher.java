@@ -4,7 +4,6 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.log.concurrent.FailureCause;
@@ -53,7 +52,6 @@ public final class IngestBatcher {
   private final RecordLimiter limits;
   private final RollingUpgradeGate gate;
   private final NodeLoop thread;
-  private final IngestCounters counters;
   private final Consumer<String> onFailure;
   private final Consumer<FeedIntake> onCapacityAvailable;
   private final Backoff backoff;
@@ -80,18 +78,14 @@ public final class IngestBatcher {
   private final List<DrainRequest> drains = new ArrayList<>();
 
   private record InFlightBatch(
-      long sequence,
-      byte[] bytes,
-      int mutationCount,
-      Set<FeedIntake> sourceQueues,
-      boolean retried) {
-    static InFlightBatch firstAttempt(
-        long sequence, byte[] bytes, int mutationCount, Set<FeedIntake> sourceQueues) {
-      return new InFlightBatch(sequence, bytes, mutationCount, sourceQueues, /* retried= */ false);
+      long sequence, byte[] bytes, Set<FeedIntake> sourceQueues, boolean retried) {
+
+    static InFlightBatch firstAttempt(long sequence, byte[] bytes, Set<FeedIntake> sourceQueues) {
+      return new InFlightBatch(sequence, bytes, sourceQueues, /* retried= */ false);
     }
 
     InFlightBatch copyMarkedAsRetried() {
-      return new InFlightBatch(sequence, bytes, mutationCount, sourceQueues, true);
+      return new InFlightBatch(sequence, bytes, sourceQueues, true);
     }
   }
 
@@ -117,7 +111,6 @@ public final class IngestBatcher {
       NodeLoop thread,
       NodeTuning tuning,
       Duration commitInterval,
-      IngestCounters counters,
       Consumer<String> onFailure,
       Consumer<FeedIntake> onCapacityAvailable) {
     this.runtime = runtime;
@@ -128,7 +121,6 @@ public final class IngestBatcher {
     this.limits = limits;
     this.gate = gate;
     this.thread = thread;
-    this.counters = counters;
     this.onFailure = onFailure;
     this.onCapacityAvailable = onCapacityAvailable;
     this.backoff = new Backoff(tuning.proposeRetry(), tuning.proposeRetryMax());
@@ -275,7 +267,7 @@ public final class IngestBatcher {
       boolean full =
           builder.mutations() >= EntryCodec.MAX_MUTATIONS || bytes.length >= maxBatchBytes / 2;
       nextBatchNanos = full ? now : now + commitIntervalNanos;
-      currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, builder.mutations(), from);
+      currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, from);
       propose(currentBatch);
     } else {
       completeProposals();
@@ -348,10 +340,10 @@ public final class IngestBatcher {
       return;
     }
     switch (committed.outcome()) {
-      case APPLIED -> onBatchCommitted(inFlightBatch, Outcome.APPLIED);
+      case APPLIED -> onBatchCommitted(inFlightBatch);
       case DUPLICATE -> {
         if (inFlightBatch.retried()) {
-          onBatchCommitted(inFlightBatch, Outcome.DUPLICATE);
+          onBatchCommitted(inFlightBatch);
         } else {
           stopAndReportFailure(
               "batch "
@@ -381,7 +373,6 @@ public final class IngestBatcher {
 
   private void onProposalFailed(InFlightBatch failedBatch, Throwable error) {
     if (error instanceof LogUnavailableException || error instanceof RejectedExecutionException) {
-      counters.countRetry();
       log.debug("Retrying batch {} of changes: {}", failedBatch.sequence(), error.getMessage());
       InFlightBatch again = failedBatch.copyMarkedAsRetried();
       currentBatch = again;
@@ -396,9 +387,8 @@ public final class IngestBatcher {
     }
   }
 
-  private void onBatchCommitted(InFlightBatch committedBatch, Outcome outcome) {
+  private void onBatchCommitted(InFlightBatch committedBatch) {
     backoff.reset();
-    counters.countCommittedBatch(committedBatch.mutationCount(), outcome == Outcome.DUPLICATE);
     committedBatch.sourceQueues().forEach(FeedIntake::onBatchCommitted);
     completeProposals();
     sequence = committedBatch.sequence();

@@ -19,7 +19,6 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
-import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.ingest.RecordLimiter;
@@ -81,7 +80,6 @@ public final class LeaderPromotion {
   private final LocalFeedRegistry localFeeds;
   private final LeaderClockOffset clock;
   private final ProposalQueue proposals;
-  private final IngestCounters ingested = new IngestCounters();
 
   private volatile @Nullable LeaderTerm leaderTerm;
   private @Nullable LeaderFeeds feeds;
@@ -169,11 +167,6 @@ public final class LeaderPromotion {
   /** Returns the queue of active-active proposals, which serves all terms. */
   ProposalQueue proposalQueue() {
     return proposals;
-  }
-
-  /** Returns the ingest counters, accumulated over all terms. */
-  IngestCounters ingestCounters() {
-    return ingested;
   }
 
   /**
@@ -576,7 +569,6 @@ public final class LeaderPromotion {
             context.threads().ingest(),
             context.tuning(),
             context.config().commitInterval(),
-            ingested,
             why -> loop.execute(() -> onIngestFailed(activeTerm, why)),
             intake -> loop.execute(() -> resyncAfterQueueOverflow(intake)));
     ingest.addProposalQueue(proposals);

@@ -21,7 +21,6 @@ import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.feed.StandbySyncScheduler;
-import io.ssyncd.node.ingest.IngestCounters;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
@@ -159,10 +158,6 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
 
   public List<NodeStatus.QueueStatus> forwardingQueues() {
     return merge.queues();
-  }
-
-  public IngestCounters ingestCounters() {
-    return promotion.ingestCounters();
   }
 
   /** Registers the listeners and request handlers. Call on any thread, before the log starts. */
