@@ -408,13 +408,17 @@ final class StickTableWorkload {
       for (Balancer balancer : balancers) {
         Data local = balancer.dataOf(cookie);
         if (!local.equals(committed)) {
+          // The purge can erase the local entry after its client has replicated it again.
+          boolean erasedLate =
+              limit == Exemption.PURGED_CLIENT_RETURNED && done && local.equals(Data.NONE);
           require(
-              !activeActive
-                  && users.contains(balancer)
-                  && daemonDownMs[balancer.index] >= settledMs
-                  && balancer.index != leader,
+              erasedLate
+                  || (!activeActive
+                      && users.contains(balancer)
+                      && daemonDownMs[balancer.index] >= settledMs
+                      && balancer.index != leader),
               "is " + local + " on " + balancer + ", but committed as " + committed);
-          site.count(Exemption.STANDBY_KEEPS_LOST_CHANGE);
+          site.count(erasedLate ? limit : Exemption.STANDBY_KEEPS_LOST_CHANGE);
           // A failover would revive that version, so the client takes no further part.
           clients.set(clients.indexOf(this), new Client(number + CLIENTS));
           return;
