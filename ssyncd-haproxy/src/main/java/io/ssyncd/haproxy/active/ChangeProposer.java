@@ -159,7 +159,7 @@ public final class ChangeProposer {
 
   private synchronized @Nullable StickEntry add(StickChange proposed, boolean renew) {
     StickEntry entry = proposed.entry();
-    if (channel == null || isUnfit(entry)) {
+    if (!isCaughtUp() || isUnfit(entry)) {
       return entry;
     }
     Pending changes = pending.getOrDefault(entry.key(), new Pending());
@@ -197,7 +197,7 @@ public final class ChangeProposer {
       changes.unsent = new StickChange(next, afterSent, basisMs);
       schedule(entry.key(), changes, urgent);
     }
-    return isCaughtUp() ? next : entry;
+    return next;
   }
 
   private boolean admit(OpaqueKey key, Pending changes) {

@@ -331,6 +331,24 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Test
+  void aRequestBeforeTheCatchUpDoesNotProposeTheOutdatedReplicasBan() {
+    commitElsewhere(entry("", 1, 0));
+    caughtUp = false;
+    quorum = false;
+    pass(2000);
+    use("a", 0, 0);
+
+    assertThat(link.proposer().queueStatus().depth()).isZero();
+
+    commitElsewhere(entry("", 0, 0));
+    caughtUp = true;
+    quorum = true;
+
+    assertThat(tables.conflicts.resolve(tables.get(KEY))).isNotNull();
+    assertThat(committed()).isEqualTo("server=a gpt0=0 gpc0=0");
+  }
+
+  @Test
   void changesWithoutAQuorumAreKeptLocallyAndCommittedInOrder() {
     write(entry("a", 0, 0));
     pass(2000);
