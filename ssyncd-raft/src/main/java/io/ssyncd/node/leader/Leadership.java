@@ -53,7 +53,7 @@ public final class Leadership {
   private static final Duration MAX_PREPARATION_TIME = Duration.ofMillis(500);
 
   private static final Logger log = LoggerFactory.getLogger(Leadership.class);
-  private final PolicySettings settings;
+
   private final HandoverPreparation preparation;
   private final PlannedHandovers plannedHandovers;
   private final HandoverTrials trials;
@@ -95,7 +95,7 @@ public final class Leadership {
     this.replication = replication;
     this.health = health;
     this.warnings = warnings;
-    settings = PolicySettings.of(config, context.tuning());
+    PolicySettings settings = PolicySettings.of(config, context.tuning());
     lease = new LeaderLeaseRenewer(runtime, raft, context.loop(), config.log().electionTimeout());
     restorer = new LocalReplicaRestorer(context, feeds, writes);
     preparation = new HandoverPreparation(context, feeds, replication.promotion());
@@ -270,7 +270,7 @@ public final class Leadership {
     log.atLevel(rule == Rule.UNREADY_LEADER ? Level.WARN : Level.INFO)
         .log(
             "{} because {} (rule {}).",
-            target.equals(settings.self())
+            target.equals(context.name())
                 ? "Requesting leadership"
                 : "Handing leadership over to " + target,
             decision.why(),
@@ -317,10 +317,10 @@ public final class Leadership {
     if (!facts.raft().leads()) {
       return found;
     }
-    if (settings.witness() || facts.local().maintenance()) {
+    if (context.config().witness() || facts.local().maintenance()) {
       if (policy.bestSuccessor(facts) == null) {
         found.add(
-            settings.witness()
+            context.config().witness()
                 ? ClusterWarning.WITNESS_LEADS.createWarning(
                     "This witness is the leader, and no balancer is reachable to take over. No"
                         + " sessions are replicated.")
@@ -373,7 +373,9 @@ public final class Leadership {
 
   private void addWarningIfVipIsElsewhere(Facts facts, Decision decision, List<Warning> found) {
     Long start = facts.local().promotionStart();
-    boolean late = start != null && collector.now() - start >= settings.deadline();
+    boolean late =
+        start != null
+            && collector.now() - start >= context.config().promotion().deadline().toMillis();
     if (facts.vip().absent() && (facts.local().promoted() || late)) {
       String holder = decision.state().eligibleVipHolder();
       String effect =
