@@ -47,6 +47,9 @@ public enum Exemption {
   /** failover.md, "After a boot": a reload or a daemon's restart has hidden the proxy's start. */
   PROXY_START_UNKNOWN,
 
+  /** readiness.md: the status accepts a stopped Pound that has never run on that standby. */
+  PROXY_MAY_RUN_ONLY_ON_LEADER,
+
   /** limitations.md, "HAProxy": a standby keeps a newer version that was never replicated. */
   STANDBY_KEEPS_LOST_CHANGE,
 

@@ -34,6 +34,8 @@ final class Host implements VipWatch.HostNetworkState {
   /** The end of the log on this disk when the proxy started; 0 if the disk was wiped since. */
   long lastIndexAtProxyStart;
 
+  long standbySinceNanos;
+  boolean ranAsStandby;
   boolean holdsVip;
   int trackValue;
 
@@ -207,6 +209,7 @@ final class Host implements VipWatch.HostNetworkState {
     site.trace(name, "is wiped");
     disk = new LogModel.Disk();
     disk.mayVote = false;
+    ranAsStandby = false;
     lastIndexAtProxyStart = 0;
     delete(dataDirectory);
   }

@@ -47,6 +47,9 @@ final class Oracle {
   /** A member that has just returned writes its backlog within this time. */
   private static final long BACKLOG_NANOS = Duration.ofSeconds(2).toNanos();
 
+  /** The daemon expects a proxy that has run this long on a standby to keep running. */
+  private static final long STANDBY_NANOS = Duration.ofSeconds(12).toNanos();
+
   private static final long NEVER = Long.MAX_VALUE / 2;
 
   /** A broken guarantee. */
@@ -166,6 +169,10 @@ final class Oracle {
         checkGate(host);
       }
       trackValues[i] = host.trackValue;
+      if (!works || host.holdsVip || host.equals(leader)) {
+        host.standbySinceNanos = now;
+      }
+      host.ranAsStandby |= now - host.standbySinceNanos > STANDBY_NANOS;
       wrongTimeGuessed |= host.guessesWrongTime();
     }
     if (now - allWorkSince >= 2 * CATCH_UP_NANOS) {
@@ -342,10 +349,13 @@ final class Oracle {
     }
     healthyStatuses++;
     for (Host host : site.hosts) {
-      require(
-          site.nanos() - lastWorked[host.index] < DETECTION_NANOS,
-          -1,
-          "The status of " + asked + " exits with 0, although " + host + " has a lasting fault.");
+      if (site.nanos() - lastWorked[host.index] >= DETECTION_NANOS) {
+        require(
+            mayHaveStoppedItsProxyOnPurpose(host),
+            -1,
+            "The status of " + asked + " exits with 0, although " + host + " has a lasting fault.");
+        exemptions.merge(Exemption.PROXY_MAY_RUN_ONLY_ON_LEADER, 1L, Long::sum);
+      }
       // readiness.md: a standby with a backlog of up to a second is ready.
       if (host.proxyRuns
           && site.nanos() - host.proxyChangedNanos >= DETECTION_NANOS
@@ -353,6 +363,15 @@ final class Oracle {
         requireSessions(host, CATCH_UP_NANOS, "is ready in the status of " + asked);
       }
     }
+  }
+
+  private boolean mayHaveStoppedItsProxyOnPurpose(Host host) {
+    return site.mode == Site.Mode.LEADERSHIP_FOLLOWS_VIP
+        && site.proxies.feed().kind().isProxy()
+        && !host.witness
+        && !host.proxyRuns
+        && !host.ranAsStandby
+        && host.isDaemonActive();
   }
 
   /** Returns the warnings that make {@code ssyncdctl status} exit with 1. */
