@@ -193,7 +193,13 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
   }
 
   public void onRoleChanged(Role role, long term) {
+    // A daemon can be elected before its first refresh, and purges go by the cluster time.
+    updateClockOffsets();
     promotion.onRoleChanged(role, term);
+  }
+
+  private void updateClockOffsets() {
+    clockOffset.updateClockOffsetEstimates(cluster.members().listMembers(), context.name());
   }
 
   public void advancePromotion(LogStatus now) {
@@ -295,7 +301,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
 
   /** Updates the clock offsets and the feeds from the members' latest status messages. */
   public void refresh() {
-    clockOffset.updateClockOffsetEstimates(cluster.members().listMembers(), context.name());
+    updateClockOffsets();
     boolean leads = promotion.isLeader();
     followerTraffic.sampleTrafficAndUpdateWarning(leads, feeds.allFeeds());
     clearObsoleteWriteFailureWarnings(context.raft().status().leader());

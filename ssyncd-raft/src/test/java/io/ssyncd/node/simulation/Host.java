@@ -36,6 +36,10 @@ final class Host implements VipWatch.HostNetworkState {
 
   long standbySinceNanos;
   boolean ranAsStandby;
+
+  /** Whether a daemon has started with a wrong clock that no two other clocks could outvote. */
+  boolean startedWithoutBetterClocks;
+
   boolean holdsVip;
   int trackValue;
 
@@ -123,6 +127,14 @@ final class Host implements VipWatch.HostNetworkState {
     site.trace(name, "starts its daemon");
     process = site.simulator.newProcess(name);
     process.stepClock(clockError);
+    startedWithoutBetterClocks |=
+        !clockError.isZero()
+            && site.hosts.stream()
+                    .filter(
+                        each ->
+                            !equals(each) && each.isDaemonActive() && site.isConnected(this, each))
+                    .count()
+                < 2;
     aloneNanos = site.nanos();
 
     log = new MemberLog(site, this, process);

@@ -412,7 +412,9 @@ final class Oracle {
           "The session that client %d uses is not committed.");
       if (client.committedServer == null && mustBeReplicated(client)) {
         require(
-            wrongTimeGuessed && lastPurgeNanos != -NEVER,
+            lastPurgeNanos != -NEVER
+                && (wrongTimeGuessed
+                    || site.hosts.stream().anyMatch(each -> each.startedWithoutBetterClocks)),
             number,
             "The session of client %d was never replicated, although its balancer kept running.");
         exemptions.merge(Exemption.STARTED_ALONE_WITH_WRONG_CLOCK, 1L, Long::sum);
