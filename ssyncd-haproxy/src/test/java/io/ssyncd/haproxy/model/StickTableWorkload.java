@@ -409,16 +409,21 @@ final class StickTableWorkload {
         Data local = balancer.dataOf(cookie);
         if (!local.equals(committed)) {
           // The purge can erase the local entry after its client has replicated it again.
-          boolean erasedLate =
-              limit == Exemption.PURGED_CLIENT_RETURNED && done && local.equals(Data.NONE);
+          // A cut-off balancer keeps an entry that was used there while the purge ran.
+          boolean usedWhileCutOff =
+              record == null && users.contains(balancer) && cutOffMs[balancer.index] >= beganMs;
+          boolean racedWithPurge =
+              limit == Exemption.PURGED_CLIENT_RETURNED
+                  && done
+                  && (local.equals(Data.NONE) || usedWhileCutOff);
           require(
-              erasedLate
+              racedWithPurge
                   || (!activeActive
                       && users.contains(balancer)
                       && daemonDownMs[balancer.index] >= settledMs
                       && balancer.index != leader),
               "is " + local + " on " + balancer + ", but committed as " + committed);
-          site.count(erasedLate ? limit : Exemption.STANDBY_KEEPS_LOST_CHANGE);
+          site.count(racedWithPurge ? limit : Exemption.STANDBY_KEEPS_LOST_CHANGE);
           // A failover would revive that version, so the client takes no further part.
           clients.set(clients.indexOf(this), new Client(number + CLIENTS));
           return;
