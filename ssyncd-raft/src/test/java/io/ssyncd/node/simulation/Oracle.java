@@ -86,6 +86,7 @@ final class Oracle {
     @Nullable Host lastHost;
 
     @Nullable SyncNode lastDaemon;
+    boolean balancerMissedPurge;
     boolean purgeRequested;
     boolean purged;
   }
@@ -283,6 +284,8 @@ final class Oracle {
     client.lastServer = server;
     client.lastHost = host;
     client.lastDaemon = host.node;
+    client.balancerMissedPurge =
+        site.mode == Site.Mode.ACTIVE_ACTIVE && owesUntil[host.index] < lastPurgeNanos;
     client.lastRequestNanos = site.nanos();
   }
 
@@ -410,7 +413,10 @@ final class Oracle {
               || Objects.equals(client.lastServer, client.committedServer),
           number,
           "The session that client %d uses is not committed.");
-      if (client.committedServer == null && mustBeReplicated(client)) {
+      boolean lost = client.committedServer == null && mustBeReplicated(client);
+      if (lost && client.balancerMissedPurge) {
+        exemptions.merge(Exemption.BALANCER_MISSED_PURGE, 1L, Long::sum);
+      } else if (lost) {
         require(
             lastPurgeNanos != -NEVER
                 && (wrongTimeGuessed
