@@ -24,7 +24,7 @@ public final class GracePeriod {
     return hasExpired(nowNanos);
   }
 
-  /** Starts the period anew, for a condition that counts from the last time it was absent. */
+  /** Restarts the period, for a condition that counts from the last time it was absent. */
   public void restart(long nowNanos) {
     running = true;
     sinceNanos = nowNanos;

@@ -104,7 +104,9 @@ public final class ClockChangeTimestampConverter {
 
   /** Returns whether this term has converted the timestamps, but the clocks were stepped since. */
   public boolean isOutdated() {
-    return currentRun != null && currentRun.isDone() && clock.stickTables.isOutvoted();
+    return currentRun != null
+        && currentRun.isDone()
+        && clock.stickTables.differsFromMostWallClocks();
   }
 
   private void finish(CompletableFuture<Void> done) {

@@ -16,7 +16,7 @@ import java.util.List;
  * copy it from the leader, and a starting member from any member that knows it. Thread-safe.
  */
 public final class StickTableClock {
-  /** Is published by a member that has neither led nor copied the clock, and uses cluster time. */
+  /** A member publishes this value and uses cluster time until it leads or copies the clock. */
   static final long UNKNOWN = Long.MIN_VALUE;
 
   /** A step shows in a member's clock samples and in its status message at different times. */
@@ -26,12 +26,19 @@ public final class StickTableClock {
   private static final long SLACK_MS = LeaderClockOffset.MIN_CORRECTION.toMillis();
 
   private final HostClock host;
-  private final GracePeriod outvoted = new GracePeriod(Duration.ofSeconds(10));
+  private final GracePeriod wallClocksDiffer = new GracePeriod(Duration.ofSeconds(10));
   private List<MemberInfo> members = List.of();
   private volatile long aheadMs;
+
+  /** Whether this member has led, or has copied the clock, since its start. */
   private boolean known;
+
+  /** The last leader seen, or empty if that leader may still convert the entries. */
   private String leader = "";
+
+  /** The monotonic time at which this copy last agreed with the leader's. */
   private long agreedAtMs;
+
   private long leaderWallBehindMs;
   private long lastLogTimeMs;
 
@@ -100,7 +107,7 @@ public final class StickTableClock {
    */
   synchronized long beginTerm() {
     known = true;
-    outvoted.reset();
+    wallClocksDiffer.reset();
     long ms = aheadOfWallMs();
     boolean change = Math.abs(ms) < JUMP_MS || countNear(0) > countNear(ms) || hasOlderMember();
     return change && Math.abs(ms) > SLACK_MS ? ms : 0;
@@ -110,10 +117,10 @@ public final class StickTableClock {
    * Returns whether most wall clocks have been stepped, as by NTP after a boot. The leader must
    * then convert the entries, because backups and restarted clusters go by the wall clocks.
    */
-  synchronized boolean isOutvoted() {
+  synchronized boolean differsFromMostWallClocks() {
     long ms = aheadOfWallMs();
     boolean differs = known && Math.abs(ms) >= JUMP_MS && 2 * countNear(0) > members.size();
-    return outvoted.update(differs, host.steadyMillis() * 1_000_000);
+    return wallClocksDiffer.update(differs, host.steadyMillis() * 1_000_000);
   }
 
   synchronized void setBack(long ms) {
