@@ -1,7 +1,6 @@
 package io.ssyncd.haproxy.model;
 
 import static io.ssyncd.haproxy.peers.PeerProtocol.RESYNC_FINISHED;
-import static io.ssyncd.haproxy.peers.PeerProtocol.RESYNC_PARTIAL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
@@ -282,7 +281,9 @@ class HaproxyContractTest {
 
       ScriptedPeer peer = connect();
       assertThat(peer.read()).containsExactly("partial");
-      await(() -> peer.exchange(RESYNC_PARTIAL, "confirm").contains("request"));
+      // Reads keep the connection alive. A barrier would not do, because HAProxy takes it for the
+      // response to a request that it is about to send, and then omits that request.
+      await(() -> peer.startRead().contains("request"));
       assertThat(admin().findConnectedSection())
           .isEqualTo(new PeersSection("ssyncd", false, false, 1));
     }
