@@ -36,6 +36,12 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
    */
   public record Measurement(FreeSpaceLevel level, long freeBytes) {}
 
+  /** Returns whether the level is {@code ENOUGH}, with one system call. False after an error. */
+  public boolean isEnough() {
+    long bytes = directory.toFile().getUsableSpace();
+    return bytes > 0 && classifyFreeBytes(bytes, 0) == FreeSpaceLevel.ENOUGH;
+  }
+
   /** Queries the free space. The call may be slow on a network file system. */
   public Measurement measure() throws IOException {
     // Use File.getUsableSpace, because FileStore needs the mount point in /proc/mounts and

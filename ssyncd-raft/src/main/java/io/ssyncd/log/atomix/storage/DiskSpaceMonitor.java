@@ -39,6 +39,9 @@ public final class DiskSpaceMonitor implements Runnable {
 
   @Override
   public void run() {
+    if (lowSpaceWarning.isEmpty() && space.isEnough()) {
+      return;
+    }
     FreeSpace.Measurement measurement;
     try {
       measurement = space.measure();
