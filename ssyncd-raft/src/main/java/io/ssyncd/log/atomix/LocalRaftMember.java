@@ -68,7 +68,6 @@ final class LocalRaftMember {
   private final Transport transport;
   private final VoteAndAckFiles ledgers;
   private final ScheduledExecutorService proposalThread;
-  private final ScheduledExecutorService syncThread;
   private final ScheduledExecutorService listenerThread;
   private final LogListenerNotifier listenerNotifier;
   private final LastContactTracker lastContact = new LastContactTracker();
@@ -121,7 +120,8 @@ final class LocalRaftMember {
     this.ledgers = ledgers;
     proposalThread = newSingleThreadScheduler("ssyncd-propose-" + config.member());
     probeThread = newSingleThreadScheduler("ssyncd-peers-" + config.member());
-    syncThread = newSingleThreadScheduler("ssyncd-sync-" + config.member());
+    ScheduledExecutorService syncThread =
+        newSingleThreadScheduler("ssyncd-sync-" + config.member());
     listenerThread = newSingleThreadScheduler("ssyncd-events-" + config.member());
     listenerNotifier =
         new LogListenerNotifier(
@@ -304,7 +304,7 @@ final class LocalRaftMember {
             .runStep("the network transport", () -> transport.stop(STOP_TIMEOUT))
             .runStep("the probe thread", probeThread::shutdownNow)
             .runStep("the proposal thread", proposalThread::shutdown)
-            .runStep("the disk sync thread", syncThread::shutdown)
+            .runStep("the disk sync thread", logDisk::stopSyncing)
             .runStep("the vote and acknowledgement files", ledgers::close)
             .runStep("the listener thread", listenerThread::shutdown)
             .logAndReturnFirstFailure();

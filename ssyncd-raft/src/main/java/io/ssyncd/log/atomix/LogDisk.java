@@ -21,6 +21,8 @@ final class LogDisk {
   final DurabilityTrackingLogWriter.LogWriteComponents writes;
   private final DiskSpaceMonitor space;
   private final SlowDiskWarning speed;
+  private final LogSyncer.@Nullable FsyncTarget disk;
+  private final ScheduledExecutorService syncThread;
 
   /**
    * @param disk null if fsync is disabled
@@ -33,6 +35,8 @@ final class LogDisk {
       LogEndTracker logEnd,
       ScheduledExecutorService syncThread,
       FatalErrorHandler halt) {
+    this.disk = disk;
+    this.syncThread = syncThread;
     space = new DiskSpaceMonitor(freeSpace, member::transferLeadership, halt);
     speed = new SlowDiskWarning(freeSpace.directory(), member.flushes);
     AcknowledgedIndexRecorder ledger =
@@ -43,6 +47,14 @@ final class LogDisk {
     writes =
         new DurabilityTrackingLogWriter.LogWriteComponents(
             logEnd, ledger, syncer, gate, member.flushes, member.counters, halt);
+  }
+
+  /** Lets the pending syncs finish without waiting for them, because the disk may hang. */
+  void stopSyncing() {
+    if (disk != null) {
+      syncThread.execute(disk::closeFiles);
+    }
+    syncThread.shutdown();
   }
 
   void addChecks(PeriodicRaftTasks checks) {

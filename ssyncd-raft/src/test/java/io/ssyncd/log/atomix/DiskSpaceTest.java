@@ -96,6 +96,16 @@ class DiskSpaceTest {
     }
   }
 
+  @Test
+  void stoppedMemberKeepsNoFileOpen() throws Exception {
+    try (LogCluster cluster = cluster(MIB).startAll()) {
+      cluster.leader().propose("one");
+      cluster.awaitConvergence();
+      cluster.kill("m1");
+      await().atMost(LogCluster.TIMEOUT).until(() -> run("umount", mountPoint.toString()));
+    }
+  }
+
   private LogCluster cluster(long minFreeBytes) throws IOException {
     return new LogCluster(
         directory,

@@ -81,7 +81,7 @@ public final class PowerLossDisk implements LogSyncer.FsyncTarget {
   }
 
   @Override
-  public synchronized void beforeTruncation() {
+  public synchronized void beforeTruncation() throws IOException {
     disk.beforeTruncation();
   }
 

@@ -39,7 +39,7 @@ class UnitSystemCallsTest {
 
     assertThat(allowed)
         .contains(PING.split(" "))
-        .contains("vfork", "clone")
+        .contains("vfork", "clone", "ftruncate")
         .doesNotContain("setresuid", "setgid", "mount");
     assertThat(String.join(" ", values("CapabilityBoundingSet=")))
         .contains("CAP_NET_RAW")

@@ -37,10 +37,12 @@ public final class AtomicValueFile implements AutoCloseable {
 
   private static final int MAGIC = 0x73736c31;
   private static final int HEADER_BYTES = Integer.BYTES + Long.BYTES + Short.BYTES;
+  private static final int MAX_ENCODED_BYTES = HEADER_BYTES + MAX_BYTES + Integer.BYTES;
   private static final Logger log = LoggerFactory.getLogger(AtomicValueFile.class);
 
   private final Path file;
   private final FileChannel channel;
+  private final ByteBuffer encoded = ByteBuffer.allocateDirect(MAX_ENCODED_BYTES);
   private long sequence;
   private byte[] record;
 
@@ -83,13 +85,19 @@ public final class AtomicValueFile implements AutoCloseable {
 
   /**
    * Creates the file under a temporary name and renames it, so that the final file always has a
-   * valid slot.
+   * valid slot. Each slot gets its own write, or the kernel would cache both as one folio.
    */
   private static void create(Path file, byte[] initialValue) throws IOException {
     Path next = file.resolveSibling(file.getFileName() + ".next");
-    ByteBuffer bytes = ByteBuffer.allocate(2 * SLOT_BYTES);
-    bytes.put(encode(1, initialValue));
-    AtomicFile.replace(file, next, bytes.array(), AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY);
+    AtomicFile.replace(
+        file,
+        next,
+        to -> {
+          to.write(ByteBuffer.allocate(SLOT_BYTES).put(encode(1, initialValue)).array());
+          to.write(new byte[SLOT_BYTES]);
+        },
+        AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY,
+        () -> {});
   }
 
   private static Path directoryOf(Path file) {
@@ -98,8 +106,9 @@ public final class AtomicValueFile implements AutoCloseable {
   }
 
   private static @Nullable Slot readNewestSlot(Path file, FileChannel channel) throws IOException {
-    Slot first = readSlot(channel, 0);
+    // In this order, read-ahead cannot cache both slots as one folio.
     Slot second = readSlot(channel, SLOT_BYTES);
+    Slot first = readSlot(channel, 0);
     if (first == null || second == null) {
       Slot validSlot = first == null ? second : first;
       // One slot is invalid. That is normal in a new file (sequence number 1), whose second slot
@@ -116,7 +125,7 @@ public final class AtomicValueFile implements AutoCloseable {
   }
 
   private static @Nullable Slot readSlot(FileChannel channel, int offset) throws IOException {
-    ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + MAX_BYTES + Integer.BYTES);
+    ByteBuffer bytes = ByteBuffer.allocate(MAX_ENCODED_BYTES);
     while (bytes.hasRemaining() && channel.read(bytes, offset + bytes.position()) > 0) {
       // Intentionally empty: the loop condition does the reading, until the buffer is full or the
       // file ends.
@@ -179,7 +188,8 @@ public final class AtomicValueFile implements AutoCloseable {
    */
   void write(byte[] newValue, FsyncPolicy durability) throws IOException {
     long number = sequence + 1;
-    writeFully(channel, encode(number, newValue), number % 2 == 0 ? SLOT_BYTES : 0);
+    encoded.clear().put(encode(number, newValue)).flip();
+    writeFully(channel, encoded, number % 2 == 0 ? SLOT_BYTES : 0);
     if (durability == FsyncPolicy.SYNCED) {
       channel.force(false);
     }

@@ -32,6 +32,9 @@ import org.jspecify.annotations.Nullable;
 public final class SegmentStore implements Closeable {
   private static final int ZEROS_AHEAD_BYTES = 1024 * 1024;
 
+  /** More than any reader's buffer, so that reading the last entry starts no read-ahead. */
+  private static final int MIN_ZEROS_AHEAD_BYTES = 128 * 1024;
+
   /** Zeros are written page by page; the package's description gives the reason. */
   private static final int PAGE_BYTES = 4 * 1024;
 
@@ -81,7 +84,8 @@ public final class SegmentStore implements Closeable {
   public record SegmentRange(Path path, long number, long firstIndex, long lastIndex) {}
 
   /**
-   * Opens a log that {@link RaftLogVerifier} has accepted. Call {@link #eraseStaleBytes} next.
+   * Opens a log that {@link RaftLogVerifier} has accepted. Call {@link #eraseStaleBytes} next, and
+   * then {@link #evictUnusedPages}.
    *
    * @param prefix the prefix of the file names, which have the form {@code prefix-NUMBER.log}
    */
@@ -191,7 +195,7 @@ public final class SegmentStore implements Closeable {
       createSegment(segment.number + 1);
       segment = newest();
     }
-    if (endOffset + bytesWithEndMarker > zeroedTo) {
+    if (endOffset + bytesWithEndMarker + MIN_ZEROS_AHEAD_BYTES > zeroedTo) {
       writeZerosUpTo(Math.min(endOffset + ZEROS_AHEAD_BYTES, segment.capacity));
     }
     write(buffer, endOffset);
@@ -236,6 +240,23 @@ public final class SegmentStore implements Closeable {
       }
     }
     return false;
+  }
+
+  /**
+   * Drops the pages after the last entry from the page cache, where the scans at startup have left
+   * them, partly as large folios. Java has no {@code posix_fadvise}, so the file is shortened and
+   * extended again. A crash in between is harmless, because the end marker stays.
+   *
+   * <p>May wait for the disk, so call it only at startup.
+   */
+  public void evictUnusedPages() throws IOException {
+    Segment segment = newest();
+    int usedBytes = ((endOffset + SegmentFile.ENTRY_HEADER_BYTES) / PAGE_BYTES + 1) * PAGE_BYTES;
+    if (usedBytes < segment.capacity) {
+      segment.channel.truncate(usedBytes);
+      write(zeros.clear().limit(1), segment.capacity - 1);
+      zeroedTo = endOffset;
+    }
   }
 
   /** Removes the entries after the index. The caller must sync before the next append. */

@@ -8,10 +8,12 @@
  * synced before the log is truncated. Atomix's {@code ssyncd.conf} has no checksum, so the file
  * {@code configuration} takes precedence at startup.
  *
- * <p>The space after the end of the log is zeroed in 4 KiB writes. The kernel caches a larger write
- * as one unit, and flushes the entire unit when any part of it changes. A later sync takes 0.14 ms
- * after 4 KiB writes and 3 ms after 8 MiB writes. Read-ahead also creates large cache units, so a
- * segment is scanned backwards at startup.
+ * <p>The kernel caches a large write or a read-ahead in units of many pages, called folios. A
+ * change of one byte charges the whole folio to the process. The disk also receives all of it,
+ * unless the file system tracks each block and the file is not mapped. A sync took 0.14 ms after 4
+ * KiB writes and 3 ms after 8 MiB writes. The pages that commits will change are therefore created
+ * by 4 KiB writes, and kept away from read-ahead. Direct I/O would write no less, and an append
+ * would then wait for the disk.
  *
  * <p>Syncing the {@code acknowledged} file after the log raises the median commit time from 0.79 ms
  * to 0.94 ms (300-byte entries, three members on one disk). The two syncs must not run in parallel:

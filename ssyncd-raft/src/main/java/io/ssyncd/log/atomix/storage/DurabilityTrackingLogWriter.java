@@ -81,6 +81,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     if (segments.eraseStaleBytes()) {
       ledger.sync();
     }
+    segments.evictUnusedPages();
     readLastEntry();
   }
 

@@ -50,7 +50,10 @@ public final class LogSyncer {
      * Announces that the log is about to be truncated or reset, so the next sync must assume that
      * any segment has changed. Never called during a sync.
      */
-    default void beforeTruncation() {}
+    default void beforeTruncation() throws IOException {}
+
+    /** Closes the files that are kept open between syncs. A later sync opens them again. */
+    default void closeFiles() {}
   }
 
   /**

@@ -10,26 +10,47 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Calls fsync on the log segments that may have changed since the previous sync. It starts with the
  * segment that was the newest at the previous sync, and continues to the end of the log. After a
  * log truncation, all segments are synced.
  *
- * <p>Not thread-safe.
+ * <p>Not thread-safe, except for {@link #closeFiles}.
  */
 public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
+  private static final Logger log = LoggerFactory.getLogger(SegmentFileSyncer.class);
+
   private final Path directory;
   private final String prefix;
   private final FsyncOperations fileSync;
-  private long newestSynced;
+
+  /** Null before the first sync and after a truncation. */
+  private @Nullable Segment newestSynced;
+
+  private record Segment(long number, Path file, Path successor) {
+    /** Ten times faster than listing the directory. Also notices that the file was deleted. */
+    boolean isNewest() {
+      return Files.exists(file) && !Files.exists(successor);
+    }
+  }
 
   /** The fsync operations, which tests can replace. */
   public interface FsyncOperations {
     void syncFile(Path file) throws IOException;
+
+    /** Syncs a file that may then stay open. Call {@link #closeFile} before passing another one. */
+    default void syncAndKeepOpen(Path file) throws IOException {
+      syncFile(file);
+    }
+
+    /** A failure must fail the sync, because it may be the only report of a lost write. */
+    default void closeFile() throws IOException {}
 
     /** Syncs a directory, so that file creations and deletions survive a power failure. */
     void syncDirectory(Path directory) throws IOException;
@@ -59,8 +80,19 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
   }
 
   @Override
-  public void beforeTruncation() {
-    newestSynced = 0;
+  public void beforeTruncation() throws IOException {
+    newestSynced = null;
+    // A deleted segment frees its space only when it is closed.
+    fileSync.closeFile();
+  }
+
+  @Override
+  public void closeFiles() {
+    try {
+      fileSync.closeFile();
+    } catch (IOException e) {
+      log.warn("Cannot close a log segment.", e);
+    }
   }
 
   @Override
@@ -70,42 +102,36 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
 
   @Override
   public void sync(FlushMonitor flushes) throws IOException {
-    if (newestSynced != 0 && segmentExists(newestSynced) && !segmentExists(newestSynced + 1)) {
-      Path newest = SegmentFiles.segmentPath(directory, prefix, newestSynced);
-      flushes.measure(1, () -> fileSync.syncFile(newest));
+    Segment segment = newestSynced;
+    if (segment != null && segment.isNewest()) {
+      flushes.measure(1, () -> fileSync.syncAndKeepOpen(segment.file));
     } else {
+      fileSync.closeFile();
       syncChangedSegments(flushes);
     }
   }
 
-  /**
-   * Returns whether the log segment with this number exists. The caller recognises segment N as the
-   * newest if N exists and N + 1 does not, which is ten times faster than listing the directory.
-   */
-  private boolean segmentExists(long segmentNumber) {
-    return Files.exists(SegmentFiles.segmentPath(directory, prefix, segmentNumber));
-  }
-
   private void syncChangedSegments(FlushMonitor flushes) throws IOException {
-    SortedMap<Long, Path> files = SegmentFiles.list(directory, prefix);
-    if (files.isEmpty() || files.lastKey() < newestSynced) {
+    long first = newestSynced == null ? 0 : newestSynced.number;
+    SortedMap<Long, Path> files = SegmentFiles.list(directory, prefix).tailMap(first);
+    if (files.isEmpty()) {
       // Appends to a deleted file still succeed, so this is the last chance to refuse them.
       throw new FileSystemException(
-          (newestSynced == 0
-                  ? directory
-                  : SegmentFiles.segmentPath(directory, prefix, newestSynced))
-              .toString(),
+          (newestSynced == null ? directory : newestSynced.file).toString(),
           null,
           "the newest log segment has been deleted");
     }
-    for (Map.Entry<Long, Path> file : files.entrySet()) {
-      if (file.getKey() >= newestSynced) {
-        flushes.measure(1, () -> fileSync.syncFile(file.getValue()));
-      }
+    for (Path file : files.values()) {
+      flushes.measure(1, () -> fileSync.syncFile(file));
     }
-    if (files.lastKey() != newestSynced) {
+    long last = files.lastKey();
+    if (last != first) {
       flushes.measure(1, () -> fileSync.syncDirectory(directory));
-      newestSynced = files.lastKey();
+      newestSynced =
+          new Segment(
+              last,
+              SegmentFiles.segmentPath(directory, prefix, last),
+              SegmentFiles.segmentPath(directory, prefix, last + 1));
     }
   }
 
@@ -113,17 +139,32 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
     private static final long PROBE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     private long nextProbeNanos = System.nanoTime();
+    private @Nullable FileChannel channel;
 
     @Override
-    public void syncFile(Path file) throws IOException {
+    public synchronized void syncFile(Path file) throws IOException {
+      try {
+        syncAndKeepOpen(file);
+      } finally {
+        closeFile();
+      }
+    }
+
+    @Override
+    public synchronized void syncAndKeepOpen(Path file) throws IOException {
       // The fsync of an unchanged file succeeds on a frozen file system, so an idle member would
       // report a healthy disk. Deleting a nonexistent file blocks there, and writes nothing.
       // Files.deleteIfExists would return without the system call.
       if (System.nanoTime() - nextProbeNanos >= 0) {
         boolean unused = file.resolveSibling(".write-probe").toFile().delete();
         nextProbeNanos = System.nanoTime() + PROBE_INTERVAL_NANOS;
+        // Opening the file again fails if the file system has turned read-only.
+        closeFile();
       }
-      try (FileChannel channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
+      try {
+        if (channel == null) {
+          channel = FileChannel.open(file, StandardOpenOption.WRITE);
+        }
         channel.force(false);
       } catch (NoSuchFileException e) {
         // Rethrow only if the segment file still exists. Otherwise compaction has just deleted the
@@ -131,6 +172,13 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
         if (Files.exists(file)) {
           throw e;
         }
+      }
+    }
+
+    @Override
+    public synchronized void closeFile() throws IOException {
+      try (FileChannel unused = channel) {
+        channel = null;
       }
     }
 

@@ -8,6 +8,7 @@ import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Random;
@@ -25,6 +26,7 @@ class SegmentStoreTest {
   private SegmentStore open() throws IOException {
     SegmentStore store = new SegmentStore(directory, "test", SEGMENT_BYTES, MAX_ENTRY_BYTES);
     boolean unused = store.eraseStaleBytes();
+    store.evictUnusedPages();
     return store;
   }
 
@@ -83,6 +85,37 @@ class SegmentStoreTest {
       }
     } finally {
       store.close();
+    }
+  }
+
+  @Test
+  void evictionKeepsAnEntryThatEndsNearAPageOrSegmentBoundary() throws IOException {
+    int overhead = SegmentFile.HEADER_BYTES + 2 * SegmentFile.ENTRY_HEADER_BYTES;
+    for (int markerEnd : new int[] {4095, 4096, 4097, 4104, 4105, SEGMENT_BYTES}) {
+      byte[] payload = new byte[markerEnd - overhead];
+      Arrays.fill(payload, (byte) 1);
+      try (SegmentStore store = open()) {
+        store.reset(1);
+        store.append(ByteBuffer.wrap(payload));
+      }
+      try (SegmentStore store = open()) {
+        assertThat(store.read(1, new SegmentStore.Cursor())).isEqualTo(ByteBuffer.wrap(payload));
+        assertThat(store.pathOf(1)).hasSize(SEGMENT_BYTES);
+      }
+    }
+  }
+
+  @Test
+  void recoversFromACrashDuringEviction() throws IOException {
+    try (SegmentStore store = open();
+        RandomAccessFile file = new RandomAccessFile(store.pathOf(1).toFile(), "rw")) {
+      store.append(ByteBuffer.allocate(8));
+      file.setLength(4096);
+    }
+    assertThat(LogScanResult.scan(directory, "test", MAX_ENTRY_BYTES, 0).damage()).isNull();
+    try (SegmentStore store = open()) {
+      assertThat(store.lastIndex()).isEqualTo(1);
+      assertThat(store.hasNewestFileShrunk()).isFalse();
     }
   }
 
