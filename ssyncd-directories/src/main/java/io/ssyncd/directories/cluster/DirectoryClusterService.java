@@ -205,10 +205,7 @@ public final class DirectoryClusterService implements ClusterService, Directorie
       return List.of();
     }
     return configured.stream()
-        .map(
-            config ->
-                new DirectoryHealth(
-                    logConfig.member(), config, cluster.describe(config, System.nanoTime())))
+        .map(config -> new DirectoryHealth(logConfig.member(), config, cluster.describe(config)))
         .toList();
   }
 

@@ -62,8 +62,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
     // A balancer that does not know the directory appears ready, although it has none of the
     // files. This member's fault must not make that balancer the leader.
     boolean comparable =
-        others.stream()
-            .allMatch(each -> each.witness() || each.configured() || each.reachableFor().isZero());
+        others.stream().allMatch(each -> each.witness() || each.configured() || !each.reachable());
     return comparable ? own : own.markedAsIntentional();
   }
 
@@ -247,7 +246,7 @@ record DirectoryHealth(String self, DirectoryConfig config, List<Member> others)
 
   /** An unreachable member needs no warning here, because it has one of its own. */
   private Optional<Warning> warningForPeer(DirectoryStatus status, Member member) {
-    boolean settled = member.reachableFor().compareTo(PEER_GRACE_PERIOD) > 0;
+    boolean settled = member.settled();
     Optional<DirectoryStatus.Peer> peer =
         status.peers().stream().filter(each -> each.name().equals(member.name())).findAny();
     if ((settled && !member.configured())

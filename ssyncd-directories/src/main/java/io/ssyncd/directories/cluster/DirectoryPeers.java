@@ -4,6 +4,7 @@ import io.ssyncd.data.stream.DataClient;
 import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.directories.DirectoryNetwork;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.session.Bytes;
 import java.io.ByteArrayInputStream;
@@ -17,10 +18,11 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -40,7 +42,9 @@ final class DirectoryPeers {
   private final ClusterLink link;
   private final DataPort port;
   private final String self;
-  private final Map<String, Long> reachableSinceNanos = new ConcurrentHashMap<>();
+  private final GracePeriod.PerKey<String> returning =
+      new GracePeriod.PerKey<>(DirectoryHealth.PEER_GRACE_PERIOD);
+  private volatile Set<String> settled = Set.of();
 
   /**
    * Services start before the Raft log. Until the log is open, the identity is empty and the member
@@ -56,10 +60,15 @@ final class DirectoryPeers {
    *
    * @param listed whether this member's configuration says that it holds the directory
    * @param configured whether its notice says that it has the directory in its configuration
-   * @param reachableFor how long it has been reachable on the cluster port; zero if it is not
+   * @param settled whether it has been reachable on the cluster port for the whole grace period
    */
   record Member(
-      String name, boolean witness, boolean listed, boolean configured, Duration reachableFor) {}
+      String name,
+      boolean witness,
+      boolean listed,
+      boolean configured,
+      boolean reachable,
+      boolean settled) {}
 
   DirectoryPeers(ClusterLink link, DataPort port, String self) {
     this.link = link;
@@ -82,8 +91,9 @@ final class DirectoryPeers {
             .filter(each -> !each.self() && each.reachable())
             .map(ClusterLink.Member::name)
             .toList();
-    reachableSinceNanos.keySet().retainAll(reachable);
-    reachable.forEach(name -> reachableSinceNanos.putIfAbsent(name, nowNanos));
+    Set<String> lasting = new HashSet<>(reachable);
+    returning.retainExpired(lasting, nowNanos);
+    settled = lasting;
     // A cluster has no identity before its first quorum, or while it has a member of release 1.1.0.
     if (!logOpen && (link.clusterIdentity().isPresent() || !reachable.isEmpty())) {
       logOpen = true;
@@ -92,7 +102,7 @@ final class DirectoryPeers {
   }
 
   /** Returns all other members of the cluster. */
-  List<Member> describe(DirectoryConfig config, long nowNanos) {
+  List<Member> describe(DirectoryConfig config) {
     Map<String, Bytes> notices = link.notices();
     return link.members().stream()
         .filter(each -> !each.self())
@@ -103,8 +113,8 @@ final class DirectoryPeers {
                     each.witness(),
                     holds(each, config),
                     noticeOf(notices, each.name()).filter(its -> names(its, config)).isPresent(),
-                    Duration.ofNanos(
-                        nowNanos - reachableSinceNanos.getOrDefault(each.name(), nowNanos))))
+                    each.reachable(),
+                    settled.contains(each.name())))
         .toList();
   }
 

@@ -156,12 +156,25 @@ class DirectoryHealthTest {
                 ofMember(Readiness.READY), ofMember(omitted)))
         .isPositive();
 
-    other = new Member("b", /* witness= */ true, /* listed= */ true, /* configured= */ true, LONG);
+    other =
+        new Member(
+            "b",
+            /* witness= */ true,
+            /* listed= */ true,
+            /* configured= */ true,
+            /* reachable= */ true,
+            /* settled= */ true);
     assertThat(health().readinessWithoutCopy()).as("only witnesses hold it").isEmpty();
   }
 
   private static Member member(boolean configured, Duration reachableFor) {
-    return new Member("b", /* witness= */ false, /* listed= */ true, configured, reachableFor);
+    return new Member(
+        "b",
+        /* witness= */ false,
+        /* listed= */ true,
+        configured,
+        !reachableFor.isZero(),
+        reachableFor.equals(LONG));
   }
 
   private static MemberReadiness ofMember(Readiness readiness) {

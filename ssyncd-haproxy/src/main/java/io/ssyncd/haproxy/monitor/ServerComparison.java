@@ -1,6 +1,7 @@
 package io.ssyncd.haproxy.monitor;
 
 import io.ssyncd.haproxy.admin.Server;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.source.nft.MapGlobs;
@@ -51,9 +52,10 @@ final class ServerComparison {
   private final MapGlobs perHostAddresses;
   private final MapGlobs ignoreHealth;
   private final LocalServices localServices;
-  private final Map<String, Long> helperSinceNanos = new HashMap<>();
-  private final Map<String, Long> differentSinceNanos = new HashMap<>();
-  private final Map<String, Long> downSinceNanos = new HashMap<>();
+  private final GracePeriod.PerKey<String> helperGrace = new GracePeriod.PerKey<>(OUTAGE_DELAY);
+  private final GracePeriod.PerKey<String> differentGrace =
+      new GracePeriod.PerKey<>(DIFFERENCE_DELAY);
+  private final GracePeriod.PerKey<String> downGrace = new GracePeriod.PerKey<>(OUTAGE_DELAY);
 
   /** How a server of the leader differs here, and whether {@code srvkey addr} would help. */
   private record Difference(String text, boolean sameAddressExists) {}
@@ -81,7 +83,7 @@ final class ServerComparison {
       Findings to) {
     compareHealth(servers, ownAddresses, others, nowNanos, to);
     SortedMap<String, Difference> differences = findDifferences(lookup, others, keysByTable);
-    retainLasting(differences, differentSinceNanos, DIFFERENCE_DELAY, nowNanos);
+    differentGrace.retainExpired(differences.keySet(), nowNanos);
     if (!differences.isEmpty()) {
       boolean srvkeyHelps = differences.values().stream().anyMatch(Difference::sameAddressExists);
       to.add(
@@ -100,15 +102,6 @@ final class ServerComparison {
                       srvkeyHelps ? " (use srvkey addr)" : "",
                       Findings.list(differences.keySet()))));
     }
-  }
-
-  private static void retainLasting(
-      Map<String, ?> current, Map<String, Long> sinceNanos, Duration delay, long nowNanos) {
-    sinceNanos.keySet().retainAll(current.keySet());
-    current
-        .keySet()
-        .removeIf(
-            key -> nowNanos - sinceNanos.computeIfAbsent(key, k -> nowNanos) < delay.toNanos());
   }
 
   /** Returns the backends whose local service every balancer needs. Thread-safe. */
@@ -141,8 +134,8 @@ final class ServerComparison {
     SortedMap<String, String> down = findBackendsDownOnlyHere(servers, others, isHelper.negate());
     SortedMap<String, String> helpers = findBackendsDownOnlyHere(servers, others, isHelper);
     helpers.keySet().removeAll(down.keySet());
-    retainLasting(down, downSinceNanos, OUTAGE_DELAY, nowNanos);
-    retainLasting(helpers, helperSinceNanos, OUTAGE_DELAY, nowNanos);
+    downGrace.retainExpired(down.keySet(), nowNanos);
+    helperGrace.retainExpired(helpers.keySet(), nowNanos);
     if (!down.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_BACKEND_DOWN,

@@ -1,6 +1,9 @@
 package io.ssyncd.log.concurrent;
 
 import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Set;
 
 /**
  * Tolerates a condition until it has lasted for a period without interruption. Times are monotonic
@@ -48,5 +51,25 @@ public final class GracePeriod {
   /** Records that the condition has ended. */
   public void reset() {
     running = false;
+  }
+
+  /** One grace period for each key, such as a backend or a member. Not thread-safe. */
+  public static final class PerKey<K> {
+    private final Duration period;
+    private final Map<K, GracePeriod> periods = new HashMap<>();
+
+    public PerKey(Duration period) {
+      this.period = period;
+    }
+
+    /** Takes the keys whose condition holds now, and removes those that are still tolerated. */
+    public void retainExpired(Set<K> holding, long nowNanos) {
+      periods.keySet().retainAll(holding);
+      holding.removeIf(
+          key ->
+              !periods
+                  .computeIfAbsent(key, unused -> new GracePeriod(period))
+                  .update(/* holds= */ true, nowNanos));
+    }
   }
 }
