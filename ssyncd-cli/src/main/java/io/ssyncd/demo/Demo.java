@@ -161,7 +161,7 @@ public final class Demo {
         newLeader.name(), kept, sessionsAtCrash.size(), tookMs);
     if (kept < sessionsAtCrash.size()) {
       out.printf(
-          "The other %,d sessions were created just before the kill and were not yet committed.%n",
+          "Sessions created just before the kill and not yet committed: %,d%n",
           sessionsAtCrash.size() - kept);
     }
     out.printf("Committed sessions lost: %,d%n", lost);
