@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
@@ -176,18 +177,18 @@ class ClassArchiveTest {
   @Test
   void programsRunWithMissingOrCorruptCdsArchive() throws Exception {
     run(List.of("sh", home.resolve("lib/archive.sh").toString()), 0);
-    for (double at : new double[] {0.00001, 0.5}) {
-      for (Path archive : archives()) {
-        byte[] bytes = Files.readAllBytes(archive);
-        bytes[(int) (bytes.length * at)] ^= 0x5a;
-        Files.write(archive, bytes);
-      }
-      assertProgramsPrintVersion();
-    }
     for (Path archive : archives()) {
-      Files.write(archive, new byte[10]);
+      byte[] intact = Files.readAllBytes(archive);
+      for (double fraction : new double[] {0, 0.00001, 0.2, 0.5, 0.99}) {
+        int offset = (int) (intact.length * fraction);
+        byte[] flipped = intact.clone();
+        flipped[offset] ^= 0x5a;
+        for (byte[] damaged : List.of(flipped, Arrays.copyOf(intact, offset))) {
+          Files.write(archive, damaged);
+          assertProgramsPrintVersion();
+        }
+      }
     }
-    assertProgramsPrintVersion();
     for (Path archive : archives()) {
       Files.delete(archive);
     }
