@@ -4,6 +4,7 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.log.concurrent.FailureCause;
@@ -250,6 +251,10 @@ public final class IngestBatcher {
     if (ended || currentBatch != null) {
       return;
     }
+    if (!hasChangesQueued()) {
+      onNothingToPropose();
+      return;
+    }
     long now = runtime.nanoTime();
     if (nextBatchNanos - now > 0 && drains.isEmpty() && !hasFullBatchQueued()) {
       // Mark the batch as scheduled, so that new changes do not wake this thread during the pause.
@@ -270,11 +275,20 @@ public final class IngestBatcher {
       currentBatch = InFlightBatch.firstAttempt(sequence + 1, bytes, from);
       propose(currentBatch);
     } else {
-      completeProposals();
-      completeQueueDrainFutures();
-      notifyCapacityAvailable();
+      onNothingToPropose();
       schedulePollForMemberUpgrades();
     }
+  }
+
+  private boolean hasChangesQueued() {
+    return Lists.any(intakes, intake -> !intake.isEmpty())
+        || (proposals != null && !proposals.isEmpty());
+  }
+
+  private void onNothingToPropose() {
+    completeProposals();
+    completeQueueDrainFutures();
+    notifyCapacityAvailable();
   }
 
   /**

@@ -112,6 +112,10 @@ public final class ProposalQueue implements TableListener {
     }
   }
 
+  boolean isEmpty() {
+    return requests.isEmpty() && keysToDeleteAgain.isEmpty();
+  }
+
   boolean holdsFullBatch() {
     return undecidedCount >= EntryCodec.MAX_MUTATIONS;
   }

@@ -19,12 +19,20 @@ import java.util.List;
  * #resetForNewBatch}; the other methods are thread-safe.
  */
 public final class RecordLimiter {
+  private static final long UNKNOWN = Long.MIN_VALUE;
+
   private volatile NodeConfig.Limits limits;
   private final SessionTable table;
   private final List<CapacityLimit> countLimits;
   private final CapacityLimit sizeLimit;
   private final int[] addedInBatch = new int[Kind.values().length];
-  private final boolean[] nearCountLimit = new boolean[Kind.values().length];
+
+  /**
+   * How many records of each kind this batch may add, or {@link #UNKNOWN} until it has one of that
+   * kind.
+   */
+  private final long[] room = new long[Kind.values().length];
+
   private boolean atSizeLimit;
 
   /**
@@ -67,11 +75,8 @@ public final class RecordLimiter {
    * so that the replicated state includes them.
    */
   void resetForNewBatch() {
-    for (Kind kind : Kind.values()) {
-      CapacityLimit count = countLimit(kind);
-      addedInBatch[kind.ordinal()] = 0;
-      nearCountLimit[kind.ordinal()] = count.used() + EntryCodec.MAX_MUTATIONS > count.max();
-    }
+    Arrays.fill(addedInBatch, 0);
+    Arrays.fill(room, UNKNOWN);
     atSizeLimit = sizeLimit.used() >= sizeLimit.max();
   }
 
@@ -82,7 +87,11 @@ public final class RecordLimiter {
     }
     SessionRecord record = put.session();
     Kind kind = record.key().kind();
-    if (!atSizeLimit && !nearCountLimit[kind.ordinal()]) {
+    CapacityLimit count = countLimit(kind);
+    if (room[kind.ordinal()] == UNKNOWN) {
+      room[kind.ordinal()] = count.max() - count.used();
+    }
+    if (!atSizeLimit && room[kind.ordinal()] >= EntryCodec.MAX_MUTATIONS) {
       return true;
     }
     SessionRecord existing = table.get(record.key());
@@ -94,7 +103,6 @@ public final class RecordLimiter {
     if (existing != null) {
       return true;
     }
-    CapacityLimit count = countLimit(kind);
     if (count.used() + addedInBatch[kind.ordinal()] >= count.max()) {
       count.recordRejection();
       return false;
