@@ -218,10 +218,12 @@ public final class AtomixLog implements ReplicatedLog {
     if (member == null) {
       return logNotRunningFailure();
     }
+    // The log keeps its newest entry in memory, and the caller may reuse the array after the
+    // commit.
     return member
         .proposals
         .pipeline
-        .submit(PendingOperation.forProposal(entry, tuning.proposalTimeout()))
+        .submit(PendingOperation.forProposal(entry.clone(), tuning.proposalTimeout()))
         .thenApply(done -> new Committed(done.index(), Outcome.ofCode(done.result()[0] & 0xff)));
   }
 

@@ -24,6 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
@@ -43,7 +44,9 @@ import org.slf4j.LoggerFactory;
  * <p>A command that timed out may still be committed later. The client session is therefore closed
  * before the next command is sent, so that commands are never applied out of order.
  *
- * <p>All state except the {@link ProposalQueue} is confined to the proposal thread.
+ * <p>One lock guards all state except the {@link ProposalQueue}, and only the proposal thread waits
+ * for it. A leader's commit does not wake that thread: the proposer sends the command, and the
+ * state machine's thread completes it.
  */
 public final class ProposalPipeline {
   private static final Logger log = LoggerFactory.getLogger(ProposalPipeline.class);
@@ -67,6 +70,7 @@ public final class ProposalPipeline {
   private final long keepAliveNanos;
   private final ProposalQueue queue;
   private final DeadlineTimer timer;
+  private final ReentrantLock lock = new ReentrantLock();
 
   private @Nullable PendingOperation current;
   private long clientSessionId;
@@ -121,7 +125,7 @@ public final class ProposalPipeline {
     this.flushes = flushes;
     this.queue = new ProposalQueue(queueCapacity);
     this.keepAliveNanos = sessionTimeout.toNanos() / 5;
-    this.timer = DeadlineTimer.on(thread, this::checkTimeoutsAndSendNextRequest);
+    this.timer = DeadlineTimer.on(thread, () -> runLocked(this::checkTimeoutsAndSendNextRequest));
   }
 
   /** Opens the Raft client session as soon as a leader is known. */
@@ -135,7 +139,7 @@ public final class ProposalPipeline {
    */
   public CompletableFuture<ProposalResponse.Success> submit(PendingOperation operation) {
     switch (queue.offer(operation)) {
-      case ACCEPTED -> execute(this::sendNextRequest);
+      case ACCEPTED -> runHereUnlessBusy(this::sendNextRequest);
       case FULL -> {
         counters.rejected.increment();
         operation.done.completeExceptionally(
@@ -174,9 +178,30 @@ public final class ProposalPipeline {
         });
   }
 
+  private void runHereUnlessBusy(Runnable task) {
+    if (lock.isHeldByCurrentThread() || !lock.tryLock()) {
+      execute(task);
+      return;
+    }
+    try {
+      task.run();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void runLocked(Runnable task) {
+    lock.lock();
+    try {
+      task.run();
+    } finally {
+      lock.unlock();
+    }
+  }
+
   private void execute(Runnable task) {
     try {
-      thread.execute(task);
+      thread.execute(() -> runLocked(task));
     } catch (RejectedExecutionException e) {
       log.debug("Dropping a task because the proposal thread has stopped.", e);
     }
@@ -305,7 +330,13 @@ public final class ProposalPipeline {
                   received != null
                       ? received
                       : ProposalResponse.Retryable.withUnknownOutcome(String.valueOf(error));
-              execute(() -> onResponse(sentAttemptId, requestType, outcome));
+              Runnable task = () -> onResponse(sentAttemptId, requestType, outcome);
+              // The proposer's callbacks must not delay heartbeats on the Raft or network thread.
+              if (type.stateMachineAdapter().isApplyingThread()) {
+                runHereUnlessBusy(task);
+              } else {
+                execute(task);
+              }
             });
   }
 

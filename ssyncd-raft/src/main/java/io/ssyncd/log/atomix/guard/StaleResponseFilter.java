@@ -4,7 +4,9 @@ import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.log.RaftLogReader;
+import io.atomix.utils.concurrent.ThreadContext;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 
 /**
  * Drops late responses that would otherwise stop the leader from replicating to a follower.
@@ -16,9 +18,19 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class StaleResponseFilter {
   private final RaftContext context;
+  private final Executor onRaftThread;
 
   public StaleResponseFilter(RaftContext context) {
     this.context = context;
+    ThreadContext thread = context.getThreadContext();
+    this.onRaftThread =
+        task -> {
+          if (thread.isCurrentContext()) {
+            task.run();
+          } else {
+            thread.execute(task);
+          }
+        };
   }
 
   /**
@@ -47,7 +59,7 @@ public final class StaleResponseFilter {
                 filtered.completeExceptionally(error);
               }
             },
-            context.getThreadContext());
+            onRaftThread);
     return filtered;
   }
 }

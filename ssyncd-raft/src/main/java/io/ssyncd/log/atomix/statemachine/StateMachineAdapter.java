@@ -45,6 +45,7 @@ public final class StateMachineAdapter {
   private final AppliedIndexTracker applied;
   private final Membership membership;
   private final FatalErrorHandler halt;
+  private volatile @Nullable Thread applyingThread;
 
   public StateMachineAdapter(
       StateMachine machine,
@@ -55,6 +56,11 @@ public final class StateMachineAdapter {
     this.applied = applied;
     this.membership = membership;
     this.halt = halt;
+  }
+
+  /** Returns whether the calling thread has applied entries. Any thread may call it. */
+  public boolean isApplyingThread() {
+    return Thread.currentThread().equals(applyingThread);
   }
 
   /** Returns the Atomix service. It handles raw bytes, so no record passes Atomix's serialiser. */
@@ -86,8 +92,10 @@ public final class StateMachineAdapter {
    */
   private byte[] applyEntry(long index, long proposedAtMs, byte[] entry) {
     halt.throwIfHalted();
+    applyingThread = Thread.currentThread();
     try {
-      Outcome outcome = machine.apply(index, proposedAtMs, entry);
+      // The state machine gets a copy, because the log may still send the entry to a follower.
+      Outcome outcome = machine.apply(index, proposedAtMs, entry.clone());
       applied.advanceTo(index);
       return new byte[] {(byte) outcome.code()};
     } catch (Throwable cause) {

@@ -118,6 +118,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     }
     runAndHaltOnIoError(() -> segments.append(encoded.flip()));
     lastEntry = new Indexed<>(index, entry, size);
+    log.onAppended(lastEntry);
     logEnd.advanceTo(entry.term(), index);
     syncer.markLogUnsynced();
     return new Indexed<>(index, entry, size);

@@ -42,6 +42,11 @@ public final class SegmentedRaftLog extends RaftLog {
   private long deliveredIndex;
 
   /**
+   * The last appended entry, which each follower's reader and the state machine are about to need.
+   */
+  private @Nullable Indexed<RaftLogEntry> newest;
+
+  /**
    * @param atomixLog Atomix's own log, which must be closed; the superclass requires its journal
    */
   public SegmentedRaftLog(
@@ -93,6 +98,10 @@ public final class SegmentedRaftLog extends RaftLog {
     return false;
   }
 
+  void onAppended(Indexed<RaftLogEntry> entry) {
+    newest = entry;
+  }
+
   void onDelivered(long index) {
     deliveredIndex = index;
   }
@@ -104,6 +113,10 @@ public final class SegmentedRaftLog extends RaftLog {
     }
     try {
       ByteBuffer payload = segments.read(index, cursor);
+      if (newest != null && newest.index() == index) {
+        // The read has verified the file and moved the cursor. Only the decoding is saved.
+        return newest;
+      }
       int size = payload.remaining();
       return new Indexed<>(
           index, RaftKryoRegistrations.STORAGE.<RaftLogEntry>deserialize(payload), size);
