@@ -6,6 +6,10 @@ import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.log.RaftLog;
+import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
+import io.atomix.protocols.raft.storage.log.entry.ConfigurationEntry;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.storage.journal.Indexed;
 import io.atomix.utils.concurrent.ThreadModel;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
@@ -36,6 +40,7 @@ import io.ssyncd.log.atomix.server.ClusterJoiner;
 import io.ssyncd.log.atomix.server.LeadershipTransferRequester;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
+import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
@@ -76,7 +81,7 @@ final class EmbeddedRaftServer {
   private static final Duration TAKEOVER_REQUEST_WINDOW = Duration.ofSeconds(7);
   private static final Duration TICK_INTERVAL = Duration.ofMillis(50);
 
-  /** The longest interval of the periodic tasks while no entry is committed. */
+  /** The longest interval of the periodic tasks while the leader and the members stay the same. */
   private static final Duration MAX_IDLE_TICK_INTERVAL = Duration.ofMillis(250);
 
   final CommittedStateRecovery recovery;
@@ -251,8 +256,19 @@ final class EmbeddedRaftServer {
           elections.commitNotifier.onCommit();
           elections.commits.recordCommitProgress();
           elections.rollbacks.markProgressIfDue();
-          ticker.onEvent();
+          if (endsWithMembershipChange()) {
+            ticker.onEvent();
+          }
         });
+  }
+
+  /** Each step of a membership change starts at a tick. No other entry needs one soon. */
+  private boolean endsWithMembershipChange() {
+    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
+    return last != null
+        && (last.entry() instanceof ConfigurationEntry
+            || (last.entry() instanceof CommandEntry command
+                && command.operation().id().equals(StateMachineAdapter.MEMBERS)));
   }
 
   void setAnnounceEveryCommit(boolean enabled) {

@@ -8,6 +8,7 @@ import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.time.Duration;
 import java.util.Collections;
@@ -99,9 +100,9 @@ public final class ExtraHeartbeats {
                 .withEntries(Collections.emptyList())
                 .withCommitIndex(context.getCommitIndex())
                 .build(),
-            context.getCluster().getRemoteMemberStates().stream()
-                .map(member -> member.getMember().memberId())
-                .toList(),
+            Lists.map(
+                context.getCluster().getRemoteMemberStates(),
+                member -> member.getMember().memberId()),
             nanoTime.getAsLong());
     timer.runWithin(checkInterval);
   }

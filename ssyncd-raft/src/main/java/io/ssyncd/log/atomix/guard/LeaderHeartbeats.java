@@ -15,7 +15,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Atomix sends each heartbeat at least twice, because it waits for the response to a request
  * that was sent in a later millisecond. It also sends heartbeats to members that have just received
- * entries. This class does neither. Runs on the Raft thread.
+ * entries. This class does neither, so a steady stream of entries replaces all heartbeats. Runs on
+ * the Raft thread.
  */
 public final class LeaderHeartbeats {
   private final RaftContext context;
@@ -42,9 +43,46 @@ public final class LeaderHeartbeats {
     lastAppendNanos.clear();
     if (context.getRole() == RaftServer.Role.LEADER) {
       leader.cancelHeartbeatTimer();
-      timer =
-          context.getThreadContext().schedule(Duration.ZERO, context.getHeartbeatInterval(), send);
+      schedule(Duration.ZERO, send);
     }
+  }
+
+  private void schedule(Duration delay, Runnable send) {
+    timer =
+        context
+            .getThreadContext()
+            .schedule(
+                delay,
+                () -> {
+                  timer = null;
+                  send.run();
+                  if (timer == null
+                      && context.getRole() == RaftServer.Role.LEADER
+                      && context.getLog().isOpen()) {
+                    schedule(timeUntilNextHeartbeat(), send);
+                  }
+                });
+  }
+
+  /**
+   * Ignores a member that is still due, because Atomix waits for its response or backs off from it.
+   */
+  private Duration timeUntilNextHeartbeat() {
+    long now = System.nanoTime();
+    long longestSilence = 0;
+    for (long sent : lastAppendNanos.values()) {
+      if (!isDue(now - sent)) {
+        longestSilence = Math.max(longestSilence, now - sent);
+      }
+    }
+    // Atomix truncates delays to whole milliseconds.
+    return Duration.ofMillis(
+        Math.max(1, context.getHeartbeatInterval().minusNanos(longestSilence).toMillis()));
+  }
+
+  /** A heartbeat may be a quarter of an interval early, so that one wake-up serves all members. */
+  private boolean isDue(long silenceNanos) {
+    return silenceNanos >= context.getHeartbeatInterval().toNanos() * 3 / 4;
   }
 
   void recordAppendSent(MemberId member) {
@@ -57,12 +95,12 @@ public final class LeaderHeartbeats {
     return sent == null || nowNanos - sent > context.getHeartbeatInterval().toNanos() * 5 / 4;
   }
 
-  /** Sends a heartbeat to each member that was sent nothing in the last quarter of an interval. */
+  /** Sends a heartbeat to each member that was sent nothing for about one interval. */
   public void sendHeartbeats() {
-    long recent = System.nanoTime() - context.getHeartbeatInterval().toNanos() / 4;
+    long now = System.nanoTime();
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       Long sent = lastAppendNanos.get(member.getMember().memberId());
-      if (context.getRole() == RaftServer.Role.LEADER && (sent == null || sent - recent < 0)) {
+      if (context.getRole() == RaftServer.Role.LEADER && (sent == null || isDue(now - sent))) {
         leader.sendAppend(member);
       }
     }

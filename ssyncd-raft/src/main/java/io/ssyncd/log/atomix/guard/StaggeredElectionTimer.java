@@ -94,9 +94,14 @@ public final class StaggeredElectionTimer {
     }
   }
 
-  /** Returns a whole election timeout if this member has no turn at present. */
+  /** Returns the time until the next check, which is negative if this member's turn has come. */
   private Duration timeUntilTurn(String leader) {
     Duration timeout = context.getElectionTimeout();
+    Duration silence = lastContact.timeSinceContact(leader);
+    if (silence != null && silence.compareTo(timeout) < 0) {
+      // No member's turn can begin sooner.
+      return timeout.minus(silence);
+    }
     int turn =
         members.get().entrySet().stream()
             .filter(member -> !member.getValue().witness() && !member.getKey().equals(leader))
@@ -104,7 +109,6 @@ public final class StaggeredElectionTimer {
             .sorted()
             .toList()
             .indexOf(context.getCluster().getMember().memberId().id());
-    Duration silence = lastContact.timeSinceContact(leader);
     if (turn < 0 || silence == null || RaftStallWatchdog.isCatchingUpAfterRestart(context)) {
       return timeout;
     }
