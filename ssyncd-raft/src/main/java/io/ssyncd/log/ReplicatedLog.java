@@ -121,8 +121,8 @@ public interface ReplicatedLog extends AutoCloseable {
 
   /**
    * Chooses whether this member, as a busy leader, sends each commit index to the followers at once
-   * instead of with its next entries. That costs one more request per commit and follower. An
-   * implementation may ignore the call. Never blocks.
+   * instead of with its next entries. That costs one more request per commit and follower, unless
+   * the followers can infer the commit. An implementation may ignore the call. Never blocks.
    */
   default void setAnnounceEveryCommit(boolean enabled) {}
 

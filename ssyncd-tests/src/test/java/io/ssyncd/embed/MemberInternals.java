@@ -16,6 +16,14 @@ public final class MemberInternals {
     return member.node().logFigures().snapshotIndex();
   }
 
+  /**
+   * Lets the followers infer commits, as those of a balancer with HAProxy do, until the node's next
+   * tick.
+   */
+  public static void allowInferredCommits(ClusterMember member) {
+    member.raft.setAnnounceEveryCommit(true);
+  }
+
   /** Returns the member list, without the cost of a whole status. */
   public static List<LogMember> members(ClusterMember member) {
     return member.raft.members();

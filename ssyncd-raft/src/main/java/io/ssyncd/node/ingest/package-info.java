@@ -33,8 +33,9 @@
  *
  * <p>Followers of a busy leader learn of each commit from the next batch, so they apply it one
  * interval after they have stored it. A leader that replicates HAProxy without {@code
- * haproxy.materialise-interval} announces each commit at once instead, at the cost of one more
- * request per follower.
+ * haproxy.materialise-interval} has its followers apply each commit at once instead. With up to
+ * three voters and fast disks, they infer the commit. Otherwise it costs one more request per
+ * follower.
  */
 @NullMarked
 package io.ssyncd.node.ingest;

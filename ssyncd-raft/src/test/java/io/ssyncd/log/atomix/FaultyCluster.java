@@ -119,6 +119,8 @@ final class FaultyCluster implements AutoCloseable {
     network.reconnect(name);
     try {
       log.start(new ObservedStateMachine(incarnation), new OracleListener(incarnation));
+      // Followers may infer the commits of all leaders but one, so that a run covers both ways.
+      log.setAnnounceEveryCommit(!name.equals("m3"));
       running.put(name, new RunningMember(name, incarnation, log, disk));
     } catch (LogRefusedException e) {
       oracle.recordViolation(name + " does not start: " + e);

@@ -357,17 +357,19 @@ public final class StandaloneRaftServer implements AutoCloseable {
       List<RaftLogEntry> entries,
       long committed)
       throws Exception {
-    return (AppendResponse)
-        invokeHandler(
-            "registerAppendHandler",
-            AppendRequest.builder()
-                .withTerm(term)
-                .withLeader(MemberId.from(leader))
-                .withPrevLogIndex(previous)
-                .withPrevLogTerm(previousTerm)
-                .withEntries(entries)
-                .withCommitIndex(committed)
-                .build());
+    return append(
+        AppendRequest.builder()
+            .withTerm(term)
+            .withLeader(MemberId.from(leader))
+            .withPrevLogIndex(previous)
+            .withPrevLogTerm(previousTerm)
+            .withEntries(entries)
+            .withCommitIndex(committed)
+            .build());
+  }
+
+  AppendResponse append(AppendRequest request) throws Exception {
+    return (AppendResponse) invokeHandler("registerAppendHandler", request);
   }
 
   /**

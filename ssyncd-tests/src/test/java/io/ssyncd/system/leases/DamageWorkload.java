@@ -257,6 +257,7 @@ final class DamageWorkload {
   }
 
   private void reportStatus() {
+    MemberInternals.allowInferredCommits(member);
     String now =
         member.leadership().isLocal()
             + " "

@@ -31,6 +31,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A busy leader omits these requests, because its next entries carry the commit index. The
  * exceptions are a follower that waits for its own proposal, and {@link #setAnnounceEveryCommit}.
+ * With the latter, {@link CommitInference} makes most requests unnecessary.
  *
  * <p>At most one such request per member is in flight. A failed request is not retried, because the
  * next heartbeat carries the commit index.
@@ -47,7 +48,7 @@ public final class CommitIndexNotifier {
   private final RaftContext context;
   private final BiFunction<MemberId, AppendRequest, CompletableFuture<AppendResponse>> send;
 
-  /** The latest commit index that was sent to each member. */
+  /** The latest commit index that each member was sent, or was allowed to infer. */
   private final Map<MemberId, Long> sentCommitIndexes = new ConcurrentHashMap<>();
 
   private final Set<MemberId> membersInFlight = ConcurrentHashMap.newKeySet();
@@ -77,6 +78,24 @@ public final class CommitIndexNotifier {
 
   void recordSentCommitIndex(MemberId member, long commitIndex) {
     sentCommitIndexes.put(member, commitIndex);
+  }
+
+  /**
+   * Returns whether the next commit would be announced, and has time for two flushes in sequence.
+   * Rapid commits do not, because each waits for the previous one. Call it on the Raft thread.
+   */
+  boolean prefersInference() {
+    return announceEveryCommit
+        && System.nanoTime() - lastCommitNanos >= SpareFollowerPacer.RAPID_COMMIT_NANOS;
+  }
+
+  /**
+   * Announces the commit after all, because the follower has not inferred it. Call it on the Raft
+   * thread.
+   */
+  void onInferenceDeclined(MemberId follower, long knownCommitIndex) {
+    sentCommitIndexes.put(follower, knownCommitIndex);
+    sendCommitIndexTo(follower::equals);
   }
 
   /** Called on the Raft thread after the commit index advances. */

@@ -120,7 +120,12 @@ public final class RaftConfigurationTracker {
   }
 
   static boolean containsConfiguration(List<RaftLogEntry> entries) {
-    return entries.stream().anyMatch(ConfigurationEntry.class::isInstance);
+    for (RaftLogEntry entry : entries) {
+      if (entry instanceof ConfigurationEntry) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /** Writes the current Raft configuration to disk, unless it is already stored. */

@@ -38,6 +38,7 @@ import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
 import io.ssyncd.log.atomix.catchup.FollowerCatchUp;
 import io.ssyncd.log.atomix.catchup.SnapshotReceiver;
+import io.ssyncd.log.atomix.codec.FlushedAppend;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
@@ -128,17 +129,29 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
   /** Sends an append request to a follower. Atomix calls this on the Raft thread. */
   @Override
   public CompletableFuture<AppendResponse> append(MemberId member, AppendRequest request) {
-    requireElectionEligibility()
-        .commitIndexNotifier()
-        .recordSentCommitIndex(member, request.commitIndex());
-    requireElectionEligibility().heartbeats().recordAppendSent(member);
+    ElectionEligibility guards = requireElectionEligibility();
+    RaftContext context = guards.raftContext();
+    CommitIndexNotifier notifier = guards.commitIndexNotifier();
+    boolean followerCommits =
+        CommitInference.isPossible(context, member, request)
+            && notifier.prefersInference()
+            && flushes.timers().peerAllowance().isZero()
+            && durability.flushBeforeSending(request.prevLogIndex() + 1);
+    notifier.recordSentCommitIndex(member, request.commitIndex() + (followerCommits ? 1 : 0));
+    guards.heartbeats().recordAppendSent(member);
     // Send first. The sync thread would otherwise compete for the CPU while the followers are idle.
     CompletableFuture<AppendResponse> sent =
-        Objects.requireNonNull(catchUp).append(member, request);
+        Objects.requireNonNull(catchUp)
+            .append(member, followerCommits ? new FlushedAppend.Request(request) : request);
     CompletableFuture<Void> flushed = durability.startFlush();
-    RaftContext context = requireElectionEligibility().raftContext();
     CompletableFuture<AppendResponse> paced =
-        sent.thenCompose(response -> pacer.pace(context, member, request, response));
+        sent.thenCompose(
+            response -> {
+              if (followerCommits && !(response instanceof FlushedAppend.Response)) {
+                notifier.onInferenceDeclined(member, request.commitIndex());
+              }
+              return pacer.pace(context, member, request, response);
+            });
     if (flushes.isHung()) {
       // Without the response, Atomix sends no heartbeats, so the followers replace this leader.
       paced = paced.thenCombine(flushed, (response, done) -> response);
@@ -421,7 +434,10 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
     }
     return ExtraHeartbeats.acknowledgesNothing(request) && !flushes.isHung()
         ? CompletableFuture.completedFuture(raftResponse)
-        : logSynced.thenApply(synced -> raftResponse);
+        : logSynced.thenApply(
+            synced ->
+                CommitInference.onFlushed(
+                    requireElectionEligibility().raftContext(), request, raftResponse));
   }
 
   /**

@@ -29,7 +29,7 @@ final class SpareFollowerPacer {
   static final Duration DELAY = Duration.ofMillis(10);
 
   /** Slower commits, such as the daemon's paced batches, would not share a request anyway. */
-  private static final long RAPID_COMMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+  static final long RAPID_COMMIT_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
   /** A larger request suggests a backlog, which a delay would only increase. */
   static final int MAX_REQUEST_BYTES = 8192;

@@ -3,6 +3,8 @@ package io.ssyncd.log.atomix.storage;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
 /**
@@ -13,19 +15,28 @@ import java.util.function.LongConsumer;
  *   <li>A follower's copy counts when the follower {@link #acknowledge acknowledges} it.
  *   <li>Atomix always counts the leader's copy, so a leader's commit index must pass {@link
  *       #admitCommit}.
+ *   <li>A follower may count the leader's copy only after {@link #flushBeforeSending}.
  * </ul>
  *
- * <p>Neither rule depends on the number of voters. {@link EntryApplier} applies nothing beyond the
+ * <p>No rule depends on the number of voters. {@link EntryApplier} applies nothing beyond the
  * commit index, and a write is acknowledged only when it is applied. With {@code durability = os},
  * every written entry counts as flushed.
  */
 public final class DurabilityGate {
+  /**
+   * The longest time by which the leader's flush may delay a request, and block the Raft thread.
+   */
+  private static final long MAX_SEND_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
+
   private final LogSyncer syncer;
   private final AcknowledgedIndexRecorder recorder;
 
   // The latest commit that waits for the leader's flush. Confined to the Raft thread.
   private long deferredTerm;
   private long deferredIndex;
+
+  /** The entry for whose flush the Raft thread last waited. It waits once for all followers. */
+  private long awaitedIndex;
 
   public DurabilityGate(LogSyncer syncer, AcknowledgedIndexRecorder recorder) {
     this.syncer = syncer;
@@ -40,6 +51,26 @@ public final class DurabilityGate {
   /** Starts the leader's flush, so that it runs while the followers flush. Thread-safe. */
   public CompletableFuture<Void> startFlush() {
     return syncer.whenSynced();
+  }
+
+  /**
+   * Returns whether the leader's log is flushed up to the index. It waits briefly for the flush,
+   * unless the previous flush would have been too slow. Call it on the Raft thread.
+   */
+  public boolean flushBeforeSending(long index) {
+    if (index != awaitedIndex && syncer.lastDurationNanos() <= MAX_SEND_DELAY_NANOS) {
+      awaitedIndex = index;
+      CountDownLatch ended = new CountDownLatch(1);
+      var unused = syncer.whenSynced().whenComplete((done, error) -> ended.countDown());
+      try {
+        if (!ended.await(MAX_SEND_DELAY_NANOS, TimeUnit.NANOSECONDS)) {
+          return false;
+        }
+      } catch (InterruptedException e) {
+        Thread.currentThread().interrupt();
+      }
+    }
+    return index <= recorder.durableIndex();
   }
 
   /**

@@ -31,6 +31,7 @@ public final class LogSyncer {
   private final RaftLogEventCounters counters;
   private boolean dirty;
   private long lastSyncNanos = System.nanoTime();
+  private long lastDurationNanos;
   private @Nullable CompletableFuture<Void> running;
   private @Nullable CompletableFuture<Void> next;
 
@@ -95,6 +96,11 @@ public final class LogSyncer {
     return sharedSync;
   }
 
+  /** Returns how long the latest finished sync took. */
+  synchronized long lastDurationNanos() {
+    return lastDurationNanos;
+  }
+
   private void syncAndCompleteWaiters() {
     CompletableFuture<Void> batch;
     synchronized (this) {
@@ -103,10 +109,12 @@ public final class LogSyncer {
       next = null;
       dirty = false;
     }
+    long startNanos = System.nanoTime();
     @Nullable Throwable error = syncAndReturnFailure();
     synchronized (this) {
       running = null;
       lastSyncNanos = System.nanoTime();
+      lastDurationNanos = lastSyncNanos - startNanos;
       // After a failed fsync, keep the log marked as unsynced, so that no entry is acknowledged
       // before the member halts.
       dirty |= error != null;

@@ -15,6 +15,7 @@ import io.atomix.protocols.raft.ReadConsistency;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
 import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.CommandRequest;
 import io.atomix.protocols.raft.protocol.ConfigureRequest;
 import io.atomix.protocols.raft.protocol.InstallRequest;
@@ -72,6 +73,29 @@ class WireFormatTest {
     long unused =
         bytesAllocatedByDecode(serializer.encode("a"))
             + bytesAllocatedByDecode(new byte[] {-1, -1, -1, -1});
+  }
+
+  @Test
+  void readerWithoutTheFlushedMarkSeesOrdinaryAppendMessages() {
+    AppendRequest request = new AppendRequest(2, "m1", 7, 2, new ArrayList<>(), 7);
+    AppendResponse response = new AppendResponse(RaftResponse.Status.OK, null, 2, true, 8);
+
+    for (Object message :
+        List.of(
+            request,
+            new FlushedAppend.Request(request),
+            request,
+            response,
+            new FlushedAppend.Response(response),
+            response)) {
+      byte[] bytes = serializer.encode(message);
+
+      assertThat(serializer.<Object>decode(bytes)).isEqualTo(message).hasSameClassAs(message);
+      Object released = RaftKryoRegistrations.PROTOCOL.deserialize(bytes);
+      assertThat(released)
+          .isEqualTo(message)
+          .isOfAnyClassIn(AppendRequest.class, AppendResponse.class);
+    }
   }
 
   @Test

@@ -120,6 +120,36 @@ class CommitIndexNotifierTest {
   }
 
   @Test
+  void notifiesOnlyTheFollowerThatHasNotInferredTheCommit() throws Exception {
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      becomeLeader(server);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getCommitIndex() == 1);
+      MemberId older = MemberId.from("A");
+      List<MemberId> notified = new CopyOnWriteArrayList<>();
+      CommitIndexNotifier notifier =
+          new CommitIndexNotifier(
+              server.context,
+              (member, request) -> {
+                notified.add(member);
+                return CompletableFuture.completedFuture(appendSuccess(1));
+              });
+
+      new RaftThreadExecutor(server.context)
+          .runAndWait(
+              () -> {
+                notifier.recordSentCommitIndex(older, 1);
+                notifier.recordSentCommitIndex(MemberId.from("B"), 1);
+                notifier.onCommit();
+                assertThat(notified).isEmpty();
+                notifier.onInferenceDeclined(older, 0);
+              },
+              LogCluster.TIMEOUT);
+
+      assertThat(notified).containsExactly(older);
+    }
+  }
+
+  @Test
   void sendsCommitIndexToFollowersWithoutWaitingForHeartbeat() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       server.context.setHeartbeatInterval(NEVER);

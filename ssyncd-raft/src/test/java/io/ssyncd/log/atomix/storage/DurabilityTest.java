@@ -37,6 +37,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests that an entry is acknowledged only after it is synced to disk, and that many entries share
@@ -100,6 +102,31 @@ public class DurabilityTest {
       assertThat(follower.machine().entries()).containsExactly("one");
       disk.release();
       held.get(10, TimeUnit.SECONDS);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void followerInfersNoCommitBeforeBothFlushes(boolean leaderIsSlow) throws Exception {
+    try (LogCluster cluster = cluster(2).startAll()) {
+      Node leader = cluster.leader();
+      Node follower = cluster.followers().get(0);
+      leader.log().setAnnounceEveryCommit(true);
+      leader.propose("one");
+      cluster.awaitConvergence();
+      HeldDisk disk = disks.get((leaderIsSlow ? leader : follower).name());
+
+      disk.hold();
+      CompletableFuture<?> held = leader.proposeAsync("two");
+      try {
+        await()
+            .during(Duration.ofMillis(300))
+            .until(() -> !held.isDone() && follower.machine().size() == 1);
+      } finally {
+        disk.release();
+      }
+
+      await().atMost(LogCluster.TIMEOUT).until(() -> follower.machine().size() == 2);
     }
   }
 
