@@ -147,9 +147,10 @@ public final class NodeComponents {
     // Applying the stored log can take seconds, which is not a stall of the node thread.
     dispatcher.recordProgress();
     replication.start(commands::onCaughtUp);
-    dispatcher.startTicking();
+    NodeThreadWatchdog watchdog = new NodeThreadWatchdog(this);
+    dispatcher.startTicking(watchdog);
     cluster.startWatchingVip(replication::isActiveActive);
-    new NodeThreadWatchdog(this).start();
+    watchdog.start();
     health.startProbes();
     reporting.start();
     cluster.startSavingFreshness();

@@ -5,14 +5,14 @@ import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.concurrent.AdaptiveTicker;
+import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.table.TableListener;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -25,47 +25,114 @@ import org.slf4j.LoggerFactory;
  * node thread. The listeners of the Raft log and the replicated state are called on the log's
  * threads, and pass their work on.
  *
- * <p>A member is idle while it is ready, has a quorum, and receives no event. It then evaluates its
- * state only twice a second, to collect the results of the readiness checks and the status messages
- * of the other members.
+ * <p>One timer drives all periodic work of the node thread. Each of its wake-ups proves progress to
+ * the watchdog and renews a leader's lease. A member is idle while it is ready, has a quorum, and
+ * receives no event. It then ticks only twice a second, and otherwise at every wake-up.
+ *
+ * <p>A batch of records is not an event, and never wakes the node thread. It does show that clients
+ * would notice a failure, so the wake-ups of the next second look for one between the ticks.
  */
 public final class NodeEventDispatcher
     implements LogListener, TableListener, LocalFeedRegistry.FeedStartStopListener {
+  /** How long an event or a batch counts as recent. An event's effects may take several ticks. */
+  private static final long RECENT_NANOS = Duration.ofSeconds(1).toNanos();
+
+  /**
+   * Shortens all intervals. An idle tick's status message then leaves just before the periodic
+   * probe of the other members is due, and replaces that probe.
+   */
+  private static final int INTERVAL_PERCENT = 96;
+
+  private static final int LEASE_CHECKS_PER_ELECTION_TIMEOUT = 5;
+
   private static final Logger log = LoggerFactory.getLogger(NodeEventDispatcher.class);
 
   private final MemberContext context;
   private final NodeComponents parts;
   private final Consumer<String> onHalted;
   private final AtomicBoolean reconcileScheduled = new AtomicBoolean();
-  private volatile @Nullable AdaptiveTicker ticker;
-  private long nextStatusRefreshNanos;
-  private boolean leaseCheckScheduled;
-  private boolean hadQuorumAtLastTick;
+  private final DeadlineTimer timer;
+  private final long statusIntervalNanos;
+  private final long leaderPauseNanos;
+
+  /** Null until the timer has started. */
+  private volatile @Nullable NodeThreadWatchdog watchdog;
+
+  private volatile long lastEventNanos;
+  private volatile long lastBatchNanos;
   private volatile long tickedNanos;
+  private long nextStatusNanos;
+  private long refreshedNanos;
+  private boolean hadQuorumAtLastTick;
 
   NodeEventDispatcher(MemberContext context, NodeComponents parts, Consumer<String> onHalted) {
     this.context = context;
     this.parts = parts;
     this.onHalted = onHalted;
-    this.nextStatusRefreshNanos = context.runtime().nanoTime();
-    this.tickedNanos = nextStatusRefreshNanos;
+    timer = context.loop().newTimer(context.loop().loggingFailures(this::onTimer));
+    statusIntervalNanos = shortened(context.tuning().memberStatusInterval());
+    leaderPauseNanos =
+        Math.min(
+            statusIntervalNanos / 2,
+            shortened(context.config().log().electionTimeout())
+                / LEASE_CHECKS_PER_ELECTION_TIMEOUT);
+    long now = context.runtime().nanoTime();
+    nextStatusNanos = now;
+    refreshedNanos = now;
+    tickedNanos = now;
+    lastBatchNanos = now - RECENT_NANOS;
   }
 
-  void startTicking() {
-    Duration interval = context.tuning().memberStatusInterval();
-    AdaptiveTicker periodic =
-        context.loop().newTicker(interval.dividedBy(2), interval.multipliedBy(2), this::onTimer);
-    ticker = periodic;
-    periodic.start();
+  private static long shortened(Duration interval) {
+    return interval.toNanos() * INTERVAL_PERCENT / 100;
+  }
+
+  void startTicking(NodeThreadWatchdog observer) {
+    lastEventNanos = context.runtime().nanoTime();
+    watchdog = observer;
+    timer.runWithin(Duration.ZERO);
   }
 
   private void onTimer() {
     long now = context.runtime().nanoTime();
+    long pause = pauseNanos(now);
+    timer.runBy(now + pause);
+    // Work that is due soon runs now, so that it needs no wake-up of its own.
+    long soon = now + pause / 4;
+    boolean statusDue = soon - nextStatusNanos >= 0;
+    if (statusDue) {
+      boolean missed = now - nextStatusNanos > pause;
+      nextStatusNanos = (missed ? now : nextStatusNanos) + statusIntervalNanos;
+      Objects.requireNonNull(watchdog).recordNodeThreadHeartbeat();
+    }
+    boolean idleTickDue = soon - refreshedNanos >= 2 * statusIntervalNanos;
+    if (idleTickDue || now - lastEventNanos < RECENT_NANOS) {
+      runPeriodicTick(now, /* refresh= */ idleTickDue || statusDue);
+    } else if (!checkBetweenTicks(now, statusDue)) {
+      leaveIdleState();
+      runPeriodicTick(now, /* refresh= */ true);
+    }
+  }
+
+  /** An idle standby needs no shorter pause than that of its status messages. */
+  private long pauseNanos(long now) {
+    if (parts.replication.isLeader()) {
+      return leaderPauseNanos;
+    }
+    boolean urgent =
+        now - lastEventNanos < RECENT_NANOS
+            || parts.cluster.holdsVip()
+            || parts.replication.isActiveActive()
+            || parts.replication.hasTimedStandbySync();
+    return urgent ? statusIntervalNanos / 2 : statusIntervalNanos;
+  }
+
+  private void runPeriodicTick(long now, boolean refresh) {
     try {
       tick();
     } finally {
-      if (now - nextStatusRefreshNanos >= 0) {
-        nextStatusRefreshNanos = now + context.tuning().memberStatusInterval().toNanos();
+      if (refresh) {
+        refreshedNanos = now;
         refreshClusterViewAndPublishStatus();
       }
     }
@@ -74,11 +141,40 @@ public final class NodeEventDispatcher
     }
   }
 
+  /** Does the work that cannot wait for an idle tick. Returns false if a tick is needed now. */
+  private boolean checkBetweenTicks(long now, boolean statusDue) {
+    boolean leads = parts.replication.isLeader();
+    if (leads) {
+      LogStatus status = context.raft().status();
+      if (status.quorum() != hadQuorumAtLastTick) {
+        return false;
+      }
+      parts.leadership.renewLease(status);
+    }
+    if (now - lastBatchNanos >= RECENT_NANOS) {
+      return true;
+    }
+    parts.health.recompute();
+    if (!isSettled()
+        || !parts.leadership.localFacts().hasRecords()
+        || !parts.cluster.members().areAllSettled()) {
+      return false;
+    }
+    if (!leads && parts.replication.hasTimedStandbySync()) {
+      parts.replication.exchangeRecordsWithLeader(context.raft().status());
+    }
+    if (statusDue) {
+      parts.cluster.refreshMembers();
+      parts.replication.copyBackendStatesFromLeader();
+      parts.reporting.publishIgnoringProgress();
+    }
+    return true;
+  }
+
   private void tick() {
     recordProgress();
     LogStatus now = context.raft().status();
     hadQuorumAtLastTick = now.quorum();
-    scheduleLeaseCheckIfLeader();
     parts.leadership.renewLease(now);
     parts.replication.advancePromotion(now);
     parts.health.recompute();
@@ -109,6 +205,9 @@ public final class NodeEventDispatcher
             () -> {
               log.debug("This member's Raft role is {} in term {}.", role, term);
               parts.replication.onRoleChanged(role, term);
+              if (role == Role.LEADER && watchdog != null) {
+                timer.runWithin(Duration.ofNanos(leaderPauseNanos));
+              }
               leaveIdleState();
               tick();
             });
@@ -117,6 +216,7 @@ public final class NodeEventDispatcher
   @Override
   public void leaderChanged(@Nullable String leader, long term) {
     log.debug("The leader of term {} is {}.", term, leader == null ? "unknown" : leader);
+    leaveIdleState();
   }
 
   @Override
@@ -135,6 +235,10 @@ public final class NodeEventDispatcher
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
+    if (entry instanceof Entry.Batch) {
+      lastBatchNanos = context.runtime().nanoTime();
+      return;
+    }
     if (entry instanceof Entry.Open
         || entry instanceof Entry.Command
         || (entry instanceof Entry.Restore restore
@@ -200,30 +304,6 @@ public final class NodeEventDispatcher
     parts.leadership.onRecordsRestoredWithoutQuorum();
   }
 
-  /**
-   * Renews a leader's lease and checks its quorum five times per election timeout, even if the
-   * leader is idle.
-   */
-  private void scheduleLeaseCheckIfLeader() {
-    if (!leaseCheckScheduled && parts.replication.isLeader()) {
-      leaseCheckScheduled = true;
-      Duration delay = context.config().log().electionTimeout().dividedBy(5);
-      NodeLoop.Timer unused = context.loop().schedule(delay, this::checkLease);
-    }
-  }
-
-  private void checkLease() {
-    leaseCheckScheduled = false;
-    scheduleLeaseCheckIfLeader();
-    LogStatus now = context.raft().status();
-    if (now.quorum() == hadQuorumAtLastTick) {
-      parts.leadership.renewLease(now);
-    } else {
-      leaveIdleState();
-      tick();
-    }
-  }
-
   private boolean isSettled() {
     NodeState state = parts.replication.state();
     return (state == NodeState.FOLLOWER || state == NodeState.INGESTING)
@@ -231,9 +311,10 @@ public final class NodeEventDispatcher
   }
 
   private void leaveIdleState() {
-    AdaptiveTicker running = ticker;
-    if (running != null) {
-      running.onEvent();
+    long now = context.runtime().nanoTime();
+    lastEventNanos = now;
+    if (watchdog != null) {
+      timer.runBy(now + statusIntervalNanos / 2);
     }
   }
 

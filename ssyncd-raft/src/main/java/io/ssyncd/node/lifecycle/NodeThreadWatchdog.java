@@ -45,12 +45,12 @@ final class NodeThreadWatchdog {
 
   void start() {
     if (!context.config().witness()) {
-      context.loop().scheduleRepeating(INTERVAL, this::recordNodeThreadHeartbeat);
       context.threads().vipPoller().scheduleRepeating(INTERVAL, this::checkForStall);
     }
   }
 
-  private void recordNodeThreadHeartbeat() {
+  /** Call on the node thread, four times a second. */
+  void recordNodeThreadHeartbeat() {
     missed.set(0);
     parts.health.beat();
   }

@@ -208,6 +208,29 @@ public final class ClusterMemberView {
     return decoded;
   }
 
+  /**
+   * Returns whether every member reports that it is ready, and that it neither changes its role nor
+   * has a claim to leadership.
+   */
+  public boolean areAllSettled() {
+    for (MemberInfo known : listMembers()) {
+      MemberStatusMessage message = known.statusMessage();
+      if (message == null
+          || message.servedWithoutQuorum()
+          || !message.readiness().resourcesWithProblems().isEmpty()) {
+        return false;
+      }
+      boolean settled =
+          known.member().role() == Role.LEADER
+              ? message.state() == NodeState.INGESTING
+              : message.state() == NodeState.FOLLOWER && !message.holdsVip();
+      if (!settled) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   public Optional<MemberInfo> find(@Nullable String name) {
     for (MemberInfo known : listMembers()) {
       if (known.name().equals(name)) {

@@ -61,6 +61,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
   private final MemberContext context;
   private final Cluster cluster;
   private String lastLeader = "";
+  private NodeConfig.Materialise standbySyncConfig;
 
   /**
    * @param feedListener must pass its events on to this part
@@ -77,6 +78,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     NodeConfig config = context.config();
     this.context = context;
     this.cluster = cluster;
+    standbySyncConfig = config.materialise();
     limits = new RecordLimiter(config.limits(), context.tuning().maxRecordBytes(), context.table());
     feeds =
         new LocalFeedRegistry(
@@ -148,6 +150,23 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     return feeds.isActiveActive();
   }
 
+  /**
+   * Returns whether a feed's writes wait for an interval or the CPU budget, so that only {@link
+   * #exchangeRecordsWithLeader} starts them. Call on the node thread.
+   */
+  public boolean hasTimedStandbySync() {
+    for (LocalFeed local : feeds.allFeeds()) {
+      Kind kind = local.feed().kind();
+      boolean immediate =
+          standbySyncConfig.pause(kind).isZero()
+              && standbySyncConfig.exemptFromCpuLimit().contains(kind);
+      if (!immediate && standbySyncConfig.keeps(local.feed())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
   public LeaderClockOffset clockOffset() {
     return clockOffset;
   }
@@ -187,6 +206,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
   public void reconfigureFeeds(
       NodeConfig next, List<EndpointFactory> endpoints, Predicate<Feed> shouldReopen) {
     standbySync.reconfigure(next.materialise());
+    standbySyncConfig = next.materialise();
     if (!context.config().witness()) {
       feeds.applyReloadedConfiguration(next.feeds(), endpoints, shouldReopen);
     }
@@ -305,9 +325,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
     boolean leads = promotion.isLeader();
     followerTraffic.sampleTrafficAndUpdateWarning(leads, feeds.allFeeds());
     clearObsoleteWriteFailureWarnings(context.raft().status().leader());
-    if (!leads) {
-      copyBackendStatesFromLeader();
-    }
+    copyBackendStatesFromLeader();
     propagateLeaderConfigDigests();
   }
 
@@ -331,7 +349,10 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
    * Copies the leader's list of enabled and disabled backends, so that this member can apply the
    * list when it becomes leader.
    */
-  private void copyBackendStatesFromLeader() {
+  public void copyBackendStatesFromLeader() {
+    if (promotion.isLeader()) {
+      return;
+    }
     SortedMap<String, Bytes> leaders =
         cluster.members().backendStatesByFarm(context.raft().status().leader());
     for (LocalFeed local : feeds.allFeeds()) {

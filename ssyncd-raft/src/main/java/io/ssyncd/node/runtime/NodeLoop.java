@@ -1,7 +1,6 @@
 package io.ssyncd.node.runtime;
 
 import io.ssyncd.log.RepeatedFailure;
-import io.ssyncd.log.concurrent.AdaptiveTicker;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.time.Duration;
 import java.util.concurrent.Executor;
@@ -68,12 +67,6 @@ public abstract class NodeLoop implements Executor, AutoCloseable {
 
   public final DeadlineTimer newTimer(Runnable task) {
     return new DeadlineTimer(this::schedule, nanoTime, task);
-  }
-
-  public final AdaptiveTicker newTicker(
-      Duration activeInterval, Duration idleInterval, Runnable task) {
-    return new AdaptiveTicker(
-        this::schedule, nanoTime, activeInterval, idleInterval, loggingFailures(task));
   }
 
   /** Wraps a task so that its failures are logged, at a limited rate, and not thrown. */

@@ -67,6 +67,29 @@ final class MemberStatusPublisher {
 
   /** Sends this member's status message to the other members if it has changed. */
   void publish() {
+    publish(raft.status().appliedIndex(), null);
+  }
+
+  /**
+   * Repeats the last applied index and active-active lag, so that commits alone cause no message.
+   * Every release accepts an index that is one second old, and {@link #publish()} runs twice as
+   * often. A lag that matters also changes the readiness.
+   */
+  void publishIgnoringProgress() {
+    MemberStatusMessage previous;
+    synchronized (this) {
+      previous = last;
+    }
+    if (previous != null) {
+      MemberStatusMessage.ActiveActive active = previous.activeActive();
+      publish(previous.appliedIndex(), active == null ? null : active.lagMs());
+    }
+  }
+
+  /**
+   * @param lagMs the active-active lag to report, or null for the current one
+   */
+  private void publish(long appliedIndex, @Nullable Long lagMs) {
     MemberReadiness readiness = health.reportedReadiness();
     if (leadership.localFacts().stopping()) {
       // This keeps the successor from handing leadership back.
@@ -76,7 +99,7 @@ final class MemberStatusPublisher {
     }
     publish(
         new MemberStatusMessage(
-            raft.status().appliedIndex(),
+            appliedIndex,
             replication.state(),
             cluster.holdsVip(),
             leadership.lastDecision().unreplicated(),
@@ -103,7 +126,8 @@ final class MemberStatusPublisher {
                 .map(
                     endpoint ->
                         new MemberStatusMessage.ActiveActive(
-                            endpoint.lag().toMillis(), endpoint.isRefilling()))
+                            lagMs == null ? endpoint.lag().toMillis() : lagMs,
+                            endpoint.isRefilling()))
                 .orElse(null),
             replication.clockOffset().stickTables.aheadOfWallMs()));
   }

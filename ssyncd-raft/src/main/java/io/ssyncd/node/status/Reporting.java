@@ -190,6 +190,11 @@ public final class Reporting {
     publisher.publish();
   }
 
+  /** Like {@link #publish}, but ignores the fields that change with every commit. */
+  public void publishIgnoringProgress() {
+    publisher.publishIgnoringProgress();
+  }
+
   /** Tells the other members that the node thread is stalled. Thread-safe. */
   public void publishStalledStatus() {
     publisher.publishStalledStatus();
