@@ -10,6 +10,7 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
+import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.storage.RaftConfigurationFile;
 import io.ssyncd.session.RandomRecords;
 import java.io.IOException;
@@ -301,6 +302,21 @@ class DamagedFilesTest {
     Files.write(dataDirectory.resolve("ssyncd-9.log"), new byte[bytes]);
     assertThat(isStartRefused(dataDirectory, "")).isFalse();
     assertThat(dataDirectory.resolve("ssyncd-9.log")).doesNotExist();
+  }
+
+  /** A start briefly shortens the newest segment, and may be killed at that moment. */
+  @Test
+  void restoresTheSizeOfASegmentThatLacksOnlyUnusedPages() throws Exception {
+    Path segment = SegmentFiles.list(copy(0), "ssyncd").lastEntry().getValue();
+    byte[] content = Files.readAllBytes(segment);
+    ByteBuffer entries = ByteBuffer.wrap(content).position(64);
+    for (int length = entries.getInt(); length > 0; length = entries.getInt()) {
+      entries.position(entries.position() + Integer.BYTES + length);
+    }
+    Files.write(segment, Arrays.copyOf(content, entries.position() + Integer.BYTES));
+
+    assertThat(isStartRefused(segment.getParent(), "")).isFalse();
+    assertThat(segment).hasSize(content.length);
   }
 
   @Test

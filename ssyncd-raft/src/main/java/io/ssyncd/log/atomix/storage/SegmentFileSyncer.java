@@ -162,7 +162,8 @@ public final class SegmentFileSyncer implements LogSyncer.FsyncTarget {
         closeFile();
       }
       try {
-        if (channel == null) {
+        // An interrupt closes the channel.
+        if (channel == null || !channel.isOpen()) {
           channel = FileChannel.open(file, StandardOpenOption.WRITE);
         }
         channel.force(false);

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.storage;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.log.atomix.disk.AcknowledgedIndexFile;
@@ -91,6 +92,17 @@ class CommitWritesTest {
       }
       fill(store);
       assertThat(store.pathOf(store.lastIndex())).hasFileName("ssyncd-3.log");
+      assertTwoPagesPerCommit(store);
+    }
+  }
+
+  @Test
+  void interruptFailsOnlyOneSync() throws Exception {
+    try (SegmentStore store = open()) {
+      syncer.sync();
+      Thread.currentThread().interrupt();
+      assertThatIOException().isThrownBy(syncer::sync);
+      assertThat(Thread.interrupted()).isTrue();
       assertTwoPagesPerCommit(store);
     }
   }
