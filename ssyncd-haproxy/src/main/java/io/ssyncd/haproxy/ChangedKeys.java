@@ -68,6 +68,10 @@ final class ChangedKeys {
     return drained;
   }
 
+  synchronized boolean hasAtMost(int count) {
+    return keys != null && keys.size() <= count;
+  }
+
   /** Takes back the result of {@link #drain} after a failed write. */
   synchronized void restore(@Nullable Set<OpaqueKey> drained) {
     if (drained == null) {

@@ -59,8 +59,9 @@ final class FullTables {
   }
 
   synchronized boolean isRetryDue() {
-    return shortfalls.values().stream()
-        .anyMatch(each -> each.ageMs(runtime.nanoTime()) >= RETRY_INTERVAL.toMillis());
+    return !shortfalls.isEmpty()
+        && shortfalls.values().stream()
+            .anyMatch(each -> each.ageMs(runtime.nanoTime()) >= RETRY_INTERVAL.toMillis());
   }
 
   /** Returns a warning for each table whose missing entries may not have expired yet. */

@@ -13,9 +13,9 @@ import io.ssyncd.node.FencedException;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
-import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -29,30 +29,38 @@ import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Writes replicated entries to HAProxy. A full write compares all entries and reads them back. An
  * incremental write sends only the changed ones, and the link's next periodic read verifies them.
  */
-final class HaproxySink implements SessionSink, HaproxyLink.Listener {
+final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   /** Up to this size a full read takes about 50 ms, so promotions and purges include one. */
   private static final int MAX_ENTRIES_FOR_QUICK_READ = 20_000;
 
   /** A write that a reload interrupts starts again with the new process. */
   private static final int MAX_ATTEMPTS = 5;
+
+  /** Limits the work on the thread that applies log entries to about a millisecond. */
+  private static final int MAX_KEYS_WITHOUT_BLOCKING = 256;
+
+  private static final Logger log = LoggerFactory.getLogger(HaproxySink.class);
 
   private final HaproxyConfig config;
   private final HaproxyLink link;
@@ -119,7 +127,8 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
 
   /** Ignores full tables, which lose entries continuously and are retried once a minute. */
   boolean hasLostEntries(LocalTables tables) {
-    return !tables.tablesWithLostEntries().stream().allMatch(fullTables::contains);
+    Set<Scope> lost = tables.tablesWithLostEntries();
+    return !lost.isEmpty() && !lost.stream().allMatch(fullTables::contains);
   }
 
   @Override
@@ -142,6 +151,22 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
     }
   }
 
+  @Override
+  public Optional<List<ScopeReport>> tryWrite(WriteOrder order) {
+    try (PeerWriter haproxy = link.tryOpenWriter()) {
+      if (haproxy != null
+          && changed.hasAtMost(MAX_KEYS_WITHOUT_BLOCKING)
+          && !needsFullWrite(haproxy.tables())) {
+        return Optional.of(writePendingChanges(haproxy, order, /* byOperator= */ false));
+      }
+    } catch (IOException | FencedException e) {
+      log.debug("The changes are left to a queued write: {}", e.getMessage());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+    return Optional.empty();
+  }
+
   private List<ScopeReport> writeToCurrentProcess(WriteOrder order)
       throws IOException, InterruptedException, FencedException {
     try (PeerWriter haproxy = link.openWriter()) {
@@ -162,44 +187,54 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
       if (order.dryRun() || (byOperator && !order.scopes().isEmpty())) {
         return writeTables(createContext(haproxy, order), Set.of(), /* full= */ true);
       }
-      ProxyStart start = tables.provisionalEntries().start();
-      Set<OpaqueKey> keys = changed.drain();
-      boolean full =
-          keys == null
-              || byOperator
-              || needsFullWrite(tables)
-              || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
-      try {
-        Set<Scope> scopes = new HashSet<>();
-        if (keys == null || full) {
-          haproxy.awaitEndOfRead();
-          tables.onFullWriteStarted();
-          monitor.forgetEntriesWithoutId();
-        } else if (!order.scopes().isEmpty()) {
-          // The keys may be newer than the order. The node keeps the other tables' last reports.
-          scopes.addAll(order.scopes());
-          keys.forEach(key -> scopes.add(key.scope()));
-        }
-        List<ScopeReport> reports =
-            writeTables(
-                createContext(haproxy, order.withScopes(scopes)),
-                keys == null ? Set.of() : keys,
-                full);
-        if (full) {
-          tables.onFullWriteCompleted();
-        }
-        if (config.activeActive() && order.table().isLastKnown()) {
-          // This write may only have added entries, because the replica had not caught up.
-          changed.restore(null);
-        }
-        start.onRestored(order.table(), feed()::covers);
-        return reports;
-      } catch (IOException | InterruptedException | FencedException | RuntimeException e) {
-        changed.restore(keys);
-        throw e;
-      }
+      return writePendingChanges(haproxy, order, byOperator);
     } finally {
       remaining = null;
+    }
+  }
+
+  /**
+   * Writes the changed keys, or all entries if that is needed. A failure keeps the keys pending.
+   */
+  private List<ScopeReport> writePendingChanges(
+      PeerWriter haproxy, WriteOrder order, boolean byOperator)
+      throws IOException, InterruptedException, FencedException {
+    LocalTables tables = haproxy.tables();
+    ProxyStart start = tables.provisionalEntries().start();
+    Set<OpaqueKey> keys = changed.drain();
+    boolean full =
+        keys == null
+            || byOperator
+            || needsFullWrite(tables)
+            || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
+    try {
+      Set<Scope> scopes = new HashSet<>();
+      if (keys == null || full) {
+        haproxy.awaitEndOfRead();
+        tables.onFullWriteStarted();
+        monitor.forgetEntriesWithoutId();
+      } else if (!order.scopes().isEmpty()) {
+        // The keys may be newer than the order. The node keeps the other tables' last reports.
+        scopes.addAll(order.scopes());
+        keys.forEach(key -> scopes.add(key.scope()));
+      }
+      List<ScopeReport> reports =
+          writeTables(
+              createContext(haproxy, order.withScopes(scopes)),
+              keys == null ? Set.of() : keys,
+              full);
+      if (full) {
+        tables.onFullWriteCompleted();
+      }
+      if (config.activeActive() && order.table().isLastKnown()) {
+        // This write may only have added entries, because the replica had not caught up.
+        changed.restore(null);
+      }
+      start.onRestored(order.table(), feed()::covers);
+      return reports;
+    } catch (IOException | InterruptedException | FencedException | RuntimeException e) {
+      changed.restore(keys);
+      throw e;
     }
   }
 
@@ -254,17 +289,25 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
     WriteOrder order = context.order();
     LocalTables tables = context.haproxy().tables();
     context.remaining().set(full ? order.table().count(Kind.HAPROXY) : changedKeys.size());
-    remaining = context.remaining();
-    Map<Scope, List<OpaqueKey>> keysByTable =
-        changedKeys.stream().collect(Collectors.groupingBy(OpaqueKey::scope));
+    if (context.haproxy().mayBlock()) {
+      remaining = context.remaining();
+    }
+    Map<Scope, List<OpaqueKey>> keysByTable = new HashMap<>();
+    for (OpaqueKey key : changedKeys) {
+      keysByTable.computeIfAbsent(key.scope(), absent -> new ArrayList<>()).add(key);
+    }
     SortedMap<Scope, Integer> counts = new TreeMap<>(order.table().counts());
-    tables.scopes().forEach(scope -> counts.putIfAbsent(scope, 0));
-    counts.keySet().removeIf(scope -> !feed().covers(scope) || !order.wants(scope));
+    for (Scope scope : tables.scopes()) {
+      counts.putIfAbsent(scope, 0);
+    }
 
     List<ScopeReport> reports = new ArrayList<>();
     List<StickTableWrite> writes = new ArrayList<>();
     for (Map.Entry<Scope, Integer> table : counts.entrySet()) {
       Scope scope = table.getKey();
+      if (!feed().covers(scope) || !order.wants(scope)) {
+        continue;
+      }
       TableLayout layout = tables.layout(scope);
       if (layout == null) {
         ScopeReport.Tally tally = new ScopeReport.Tally(scope);
@@ -288,8 +331,12 @@ final class HaproxySink implements SessionSink, HaproxyLink.Listener {
       // Clients need not wait for the read-back. After a failure, the readiness check retries.
       context.haproxy().runUnlocked(() -> monitor.admin.releaseHold(tables));
     }
-    readBack(context.haproxy(), writes);
-    writes.forEach(write -> reports.add(write.report()));
+    if (full) {
+      readBack(context.haproxy(), writes);
+    }
+    for (StickTableWrite write : writes) {
+      reports.add(write.report());
+    }
     if (full && !order.dryRun()) {
       fullTables.update(reports, tables);
     }

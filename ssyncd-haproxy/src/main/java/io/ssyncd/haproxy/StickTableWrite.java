@@ -13,6 +13,7 @@ import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.KeyName;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
@@ -24,8 +25,10 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -71,6 +74,9 @@ final class StickTableWrite {
 
   /** The records' indexes in the lower 32 bits, least recently used first. */
   private long[] oldestFirst = {};
+
+  /** Caches the servers' local IDs for one chunk of entries. */
+  private final Map<Bytes, Integer> serverIds = new HashMap<>();
 
   private boolean checkedForEvictions;
   private long steps;
@@ -281,12 +287,12 @@ final class StickTableWrite {
    * A reload transfers the old process's IDs. They stay if the server is unknown, because it may
    * have been renamed, and HAProxy's fallback then still finds it.
    */
-  private boolean hasOutdatedServerId(LocalEntry local) {
+  private boolean hasOutdatedServerId(LocalEntry local) throws IOException {
     StickEntry entry = local.entry();
     if (!entry.hasServer() || local.isLive()) {
       return false;
     }
-    int id = context.monitor().serverId(scope, entry.server());
+    int id = serverIdOf(entry);
     return id != 0 && id != entry.serverId();
   }
 
@@ -294,16 +300,29 @@ final class StickTableWrite {
     haproxy.put(withLocalServerId(entry), nowMs);
   }
 
-  private StickEntry withLocalServerId(StickEntry entry) {
+  private StickEntry withLocalServerId(StickEntry entry) throws IOException {
     int id = entry.serverId();
     if (id == 0) {
-      id = context.monitor().serverId(scope, entry.server());
+      id = serverIdOf(entry);
     }
     LocalEntry local = id == 0 && entry.hasServer() ? haproxy.get(entry.key()) : null;
     if (local != null && local.entry().server().equals(entry.server())) {
       id = local.entry().serverId();
     }
     return entry.withServerId(id);
+  }
+
+  private int serverIdOf(StickEntry entry) throws IOException {
+    Integer id = serverIds.get(entry.server());
+    if (id == null) {
+      id = context.monitor().serverId(scope, entry.server());
+      if (id == 0 && entry.hasServer() && context.config().adminSocket() != null) {
+        // The other balancers must be asked about this server after the write.
+        haproxy.requireMayBlock();
+      }
+      serverIds.put(entry.server(), id);
+    }
+    return id;
   }
 
   private boolean isExpiredAt(StickEntry replicated, long timeMs) {
@@ -422,12 +441,11 @@ final class StickTableWrite {
 
   /** Call once, after the last {@link #verify}. */
   ScopeReport report() {
-    missing.stream()
-        .forEach(
-            index -> {
-              tally.applied(sent.get(index) ? -1 : 0).unchanged(sent.get(index) ? 0 : -1);
-              tally.refused(Reason.TABLE_FULL, () -> describe(records.get(index).key()));
-            });
+    for (int index = missing.nextSetBit(0); index >= 0; index = missing.nextSetBit(index + 1)) {
+      SessionKey key = records.get(index).key();
+      tally.applied(sent.get(index) ? -1 : 0).unchanged(sent.get(index) ? 0 : -1);
+      tally.refused(Reason.TABLE_FULL, () -> describe(key));
+    }
     return tally.report();
   }
 
@@ -436,6 +454,7 @@ final class StickTableWrite {
       return;
     }
     haproxy.yieldToLink();
+    serverIds.clear();
     WriteOrder.Fence fence = context.order().fence();
     if (!fence.holds()) {
       throw new FencedException(scope + ": the write stopped because " + fence.why());

@@ -12,6 +12,11 @@
  * follower.cpu-percent}, that limit covers HAProxy too. Neither setting delays the first write to a
  * new HAProxy process.
  *
+ * <p>The applying thread sends a small write itself, and counts it as written once the socket has
+ * taken it. If HAProxy leaves a barrier unanswered for half a second, further writes are queued and
+ * count as lag. They fail when the connection ends, and the next connection starts with a full
+ * write.
+ *
  * <p>A reload breaks the running write, and the new process needs a full write. A member that was
  * ready therefore reports a failed write or an unfinished refill only after two seconds ({@code
  * ReloadGrace}). A new leader's first write gets no such delay.

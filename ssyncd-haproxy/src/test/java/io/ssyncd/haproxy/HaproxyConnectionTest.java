@@ -11,6 +11,7 @@ import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.table.TableView;
@@ -81,6 +82,30 @@ class HaproxyConnectionTest extends HaproxyFixture {
     HaproxyProcess.signal("CONT", worker);
 
     assertThat(leader.sync().unchanged()).isEqualTo(300);
+  }
+
+  @Test
+  void stopsWritingWithoutConfirmationWhenTheProcessHangs() throws Exception {
+    Balancer standby = start(STICKY);
+    standby.sync();
+    List<String> servers = populate(start(STICKY).lead());
+    List<Mutation> changes = cluster.drainAcceptedMutations();
+    NonBlockingSink sink = (NonBlockingSink) standby.endpoint.sink();
+    WriteOrder order = WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE);
+    sink.changed(changes.subList(0, 100));
+    await(() -> sink.tryWrite(order).isPresent());
+    await(() -> standby.haproxy.entryCount("shop") > 0);
+    assertThat(standby.haproxy.command("show peers")).doesNotContainPattern("last_acked=[1-9]");
+
+    long worker = standby.haproxy.workerPid();
+    HaproxyProcess.signal("STOP", worker);
+    sink.changed(changes.subList(100, 200));
+    await(() -> sink.tryWrite(order).isEmpty());
+    standby.awaitWarning("haproxy-unreachable", "does not respond", Readiness.State.NOT_READY);
+    HaproxyProcess.signal("CONT", worker);
+
+    standby.sync();
+    assertThat(standby.haproxy.visit(CLIENTS)).isEqualTo(servers);
   }
 
   @Test

@@ -47,7 +47,10 @@ public record ScopeReport(
   public static final int MAX_EXAMPLES = 20;
 
   public ScopeReport {
-    reasons = Collections.unmodifiableMap(new EnumMap<>(toEnumMap(reasons)));
+    reasons =
+        reasons.isEmpty()
+            ? Collections.emptyMap()
+            : Collections.unmodifiableMap(new EnumMap<>(reasons));
     examples = List.copyOf(examples);
     planned = List.copyOf(planned);
     notes = List.copyOf(notes);
@@ -59,7 +62,9 @@ public record ScopeReport(
    * they need neither a write nor an operator's action.
    */
   public long refused() {
-    return reasons.values().stream().mapToLong(Long::longValue).sum() - expired();
+    return reasons.isEmpty()
+        ? 0
+        : reasons.values().stream().mapToLong(Long::longValue).sum() - expired();
   }
 
   /** Returns the number of records that were skipped because they had expired. */
@@ -95,12 +100,6 @@ public record ScopeReport(
       missing.put("mismatched", mismatched);
     }
     return missing;
-  }
-
-  private static EnumMap<Reason, Long> toEnumMap(Map<Reason, Long> reasons) {
-    EnumMap<Reason, Long> copy = new EnumMap<>(Reason.class);
-    copy.putAll(reasons);
-    return copy;
   }
 
   /**
@@ -212,7 +211,9 @@ public record ScopeReport(
     }
 
     private static List<String> flattenExamples(Map<String, Set<String>> examplesByCategory) {
-      return examplesByCategory.values().stream().flatMap(Set::stream).toList();
+      return examplesByCategory.isEmpty()
+          ? List.of()
+          : examplesByCategory.values().stream().flatMap(Set::stream).toList();
     }
 
     /**

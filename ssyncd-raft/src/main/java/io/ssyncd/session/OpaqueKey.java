@@ -1,5 +1,7 @@
 package io.ssyncd.session;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * Identifies a record that the cluster stores as uninterpreted bytes, such as an nftables element.
  * Only the code that reads and restores that kind of record decodes the bytes.
@@ -46,6 +48,17 @@ public record OpaqueKey(Scope scope, Bytes key) implements SessionKey, Comparabl
   @Override
   public int order(SessionKey other) {
     return other instanceof OpaqueKey that ? compareTo(that) : kind().compareTo(other.kind());
+  }
+
+  // These two methods are written out for speed; see the package documentation.
+  @Override
+  public boolean equals(@Nullable Object other) {
+    return other instanceof OpaqueKey that && key.equals(that.key) && scope.equals(that.scope);
+  }
+
+  @Override
+  public int hashCode() {
+    return scope.hashCode() * 31 + key.hashCode();
   }
 
   /** Omits the key bytes, because they may be a secret. */

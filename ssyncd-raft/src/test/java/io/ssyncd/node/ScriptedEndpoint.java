@@ -1,5 +1,6 @@
 package io.ssyncd.node;
 
+import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.session.Feed;
@@ -36,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * A fake proxy that holds sessions in memory. Its source and sink behave like Pound's, and tests
  * can inject failures and delays.
  */
-public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionSink {
+public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlockingSink {
   private final MemberRuntime runtime;
   final Feed feed;
   public final Map<SessionKey, SessionRecord> localRecords = new ConcurrentHashMap<>();
@@ -72,6 +73,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   /** Requires a simulated runtime. */
   public volatile Duration cpuTimeOfNextWrite = Duration.ZERO;
 
+  public volatile boolean writesWithoutBlocking;
   volatile int refusals;
   volatile Reason refusal = Reason.UNKNOWN_SERVICE;
   volatile boolean unreachable;
@@ -175,6 +177,15 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   @Override
   public SessionSource source() {
     return this;
+  }
+
+  @Override
+  public Optional<List<ScopeReport>> tryWrite(WriteOrder order) {
+    if (!writesWithoutBlocking) {
+      return Optional.empty();
+    }
+    events.add("tryWrite");
+    return Optional.of(List.of());
   }
 
   @Override
@@ -365,7 +376,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, SessionS
   public void writeForwardedRecords(WriteOrder order, List<SessionRecord> records)
       throws IOException, InterruptedException, FencedException {
     mergedRecords.addAll(records);
-    SessionSink.super.writeForwardedRecords(order, records);
+    NonBlockingSink.super.writeForwardedRecords(order, records);
   }
 
   private List<ScopeReport> guardedWrite(WriteOrder order)

@@ -18,6 +18,7 @@ import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.HaproxyWarning;
@@ -227,7 +228,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     publisher.flushDeferred();
     PeerConnection lost = connection;
     if (lost != null && problem == null) {
-      lostNanos = runtime.nanoTime();
+      // The connection may have ended at the start of a pause, which must not extend the grace.
+      lostNanos = runtime.nanoTime() - lost.lastPauseNanos();
       if (lost.session.tables.isWritten()) {
         reloadDeadlineNanos = lostNanos + RELOAD_TIME.toNanos();
       }
@@ -291,6 +293,12 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return PeerWriter.open(runtime, awaitConnection());
   }
 
+  /** Begins a write that never blocks, or returns null if the connection is busy or silent. */
+  public @Nullable PeerWriter tryOpenWriter() {
+    PeerConnection current = connection;
+    return current == null ? null : PeerWriter.tryOpen(runtime, current);
+  }
+
   private synchronized PeerConnection awaitConnection() throws IOException, InterruptedException {
     while (connection == null) {
       if (problem != null) {
@@ -339,6 +347,13 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return current == null ? new byte[0] : LossPoll.respond(current, request, config.nowMs());
   }
 
+  private void pollUpdates() {
+    PeerConnection current = connection;
+    if (current != null) {
+      current.pollUpdates();
+    }
+  }
+
   private void wakeUp() {
     PeerConnection current = connection;
     if (current != null) {
@@ -371,6 +386,9 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   public void start(Intake intake) {
     // An active-active leader proposes its changes like every other member.
     if (proposer == null) {
+      if (intake instanceof PollingIntake polling) {
+        polling.setPoller(this::pollUpdates);
+      }
       publisher.switchTo(intake, null, 0);
       resync();
     }
@@ -383,11 +401,13 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   @Override
   public void startReportingLocalChangesAsFollower(StandbyIntake intake, long sinceMs) {
+    pollUpdates();
     publisher.switchTo(null, intake, sinceMs);
   }
 
   @Override
   public void stop() {
+    pollUpdates();
     publisher.switchTo(null, null, 0);
   }
 

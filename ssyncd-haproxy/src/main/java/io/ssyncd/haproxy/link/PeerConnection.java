@@ -15,6 +15,7 @@ import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.net.SocketAddress;
@@ -28,11 +29,16 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.Lock;
 import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The I/O loop of one connection to HAProxy. The protocol does not identify the process, so every
  * connection counts as a new process. The link's thread and one {@link PeerWriter} share the
- * session under {@link #lock}.
+ * session and the socket under {@link #lock}.
+ *
+ * <p>A wake-up costs more than an update. While updates are frequent, the link's thread therefore
+ * pauses between two reads of the socket. Whoever needs the updates sooner calls {@link
+ * #pollUpdates}.
  *
  * <p>HAProxy holds back its updates during a full read. In active-active mode, the periodic read
  * therefore runs only every 2 s, plus 1 s for every 400 entries.
@@ -45,8 +51,17 @@ final class PeerConnection {
 
   private static final int READ_BYTES = 4 * PeerProtocol.MAX_MESSAGE_BYTES;
 
-  /** Lets live updates accumulate, because a wake-up and an acknowledgement each cost more. */
-  private static final Duration BATCHING_PAUSE = Duration.ofMillis(2);
+  /** The pause if no batch of the Raft log is due, so that the pause may delay a commit. */
+  private static final long SHORT_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+  /** Bounds the error in the time of a use, and the delay until a reload is noticed. */
+  private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
+
+  /** Above this rate, a long pause could fill the socket's buffer with small messages. */
+  private static final int MAX_BYTES_PER_LONG_PAUSE = 4096;
+
+  /** How far a sweep looks ahead while the replicated state does not change. */
+  private static final long IDLE_SWEEP_LEAD_MS = 10_000;
 
   /** Bounds the time for which one sweep delays live updates. */
   private static final int MAX_RECORDS_PER_SWEEP = 30_000;
@@ -80,6 +95,25 @@ final class PeerConnection {
   /** Covers reading the updates that the socket has buffered during a pause. */
   private final GracePeriod backlog = new GracePeriod(Duration.ofMillis(100));
 
+  private final ByteBuffer input = ByteBuffer.allocate(READ_BYTES);
+
+  /** Whether the link's thread is not watching the socket. */
+  private volatile boolean pausing;
+
+  /** The failure of {@link #pollUpdates}, which the link's thread must throw. */
+  private @Nullable Exception pollFailure;
+
+  private long lastPauseNanos;
+  private long lastUpdateNanos;
+
+  /** The bytes that any thread has received since the link's thread last began to wait. */
+  private int receivedBytes;
+
+  private long sweptIndex = -1;
+
+  /** No record of the state at {@link #sweptIndex} needs a sweep before this time. */
+  private long nextSweepMs;
+
   private long lastExchangeMs;
   private long nextTickNanos;
   private int silentTicks;
@@ -96,6 +130,7 @@ final class PeerConnection {
     this.runtime = runtime;
     this.nextTickNanos = runtime.nanoTime() + TICK_NANOS;
     this.config = config;
+    this.lastUpdateNanos = runtime.nanoTime();
     this.lastExchangeMs = config.nowMs();
     this.lock = runtime.newLock();
     this.progress = lock.newCondition();
@@ -112,11 +147,9 @@ final class PeerConnection {
    * @param whileIdle called without a running write, after each full read and at each tick
    */
   void run(Runnable whileIdle) throws IOException, InterruptedException {
-    ByteBuffer input = ByteBuffer.allocate(READ_BYTES);
     try {
       while (!reconnecting) {
-        int bytes = socket.read(input);
-        exchangeAndWait(input, bytes, whileIdle);
+        exchangeAndWait(whileIdle);
       }
     } finally {
       lock.lock();
@@ -130,25 +163,29 @@ final class PeerConnection {
     }
   }
 
-  private void exchangeAndWait(ByteBuffer input, int newBytes, Runnable whileIdle)
-      throws IOException, InterruptedException {
+  private void exchangeAndWait(Runnable whileIdle) throws IOException, InterruptedException {
     long waitNanos;
     boolean unsent;
-    boolean batching;
     lock.lock();
     try {
       long readsBefore = session.completedReads();
+      rethrowPollFailure();
       detectPause();
-      startReadIfDue();
-      if (newBytes > 0) {
-        silentTicks = 0;
-        decoder.decode(input.flip(), config.nowMs());
-        input.compact();
+      pausing = false;
+      if (!session.isReady()) {
+        // The first read must begin before HAProxy's repeated updates are handled.
+        startReadIfDue();
       }
-      if (!session.isReading() && session.encoder.hasSpace()) {
-        decoder.acknowledge(session.encoder);
+      receive();
+      if (session.completedReads() == readsBefore) {
+        startReadIfDue();
       }
-      if ((tickIfDue() || session.completedReads() > readsBefore) && !writing) {
+      boolean ticked = tickIfDue();
+      // A repeated update is harmless if a read can date it and the latest use wins.
+      if (ticked || writing || decoder.hasUndatedUpdates() || config.activeActive()) {
+        acknowledge();
+      }
+      if ((ticked || session.completedReads() > readsBefore) && !writing) {
         whileIdle.run();
       }
       long now = runtime.nanoTime();
@@ -163,19 +200,126 @@ final class PeerConnection {
                 ? 0
                 : Math.min(waitNanos, nanosUntilPeriodicRead(now));
       }
-      socket.send(session.encoder.pending());
-      boolean more = session.writePending();
-      socket.send(session.encoder.pending());
-      unsent = more || session.encoder.pending().position() > 0;
-      batching = idle && newBytes > Short.BYTES && newBytes < READ_BYTES / 4;
+      unsent = send();
+      lastPauseNanos =
+          idle && !unsent ? Math.max(0, Math.min(waitNanos, choosePauseNanos(now))) : 0;
+      pausing = lastPauseNanos > 0;
+      receivedBytes = 0;
       progress.signalAll();
     } finally {
       lock.unlock();
     }
-    if (batching) {
-      runtime.sleep(BATCHING_PAUSE);
+    if (pausing) {
+      // The socket rounds a timeout up to the next millisecond.
+      socket.await(/* operations= */ 0, lastPauseNanos - 1);
+    } else {
+      socket.await(SelectionKey.OP_READ | (unsent ? SelectionKey.OP_WRITE : 0), waitNanos);
     }
-    socket.await(SelectionKey.OP_READ | (unsent ? SelectionKey.OP_WRITE : 0), waitNanos);
+  }
+
+  private long choosePauseNanos(long nowNanos) {
+    if (receivedBytes <= 2 * Short.BYTES) {
+      // Only a heartbeat or the confirmation of a barrier has arrived.
+      return 0;
+    }
+    long gapNanos = nowNanos - lastUpdateNanos;
+    lastUpdateNanos = nowNanos;
+    if (receivedBytes >= READ_BYTES / 4 || gapNanos - lastPauseNanos > MAX_PAUSE_NANOS / 2) {
+      return 0;
+    }
+    boolean fitsLongPause = receivedBytes * MAX_PAUSE_NANOS <= MAX_BYTES_PER_LONG_PAUSE * gapNanos;
+    long permittedNanos = fitsLongPause ? publisher.permittedPauseNanos() : 0;
+    return Math.max(SHORT_PAUSE_NANOS, Math.min(permittedNanos, MAX_PAUSE_NANOS));
+  }
+
+  /** Returns how long the link's thread did not watch the socket before its last exchange. */
+  long lastPauseNanos() {
+    return lastPauseNanos;
+  }
+
+  private void receive() throws IOException {
+    int bytes = socket.read(input);
+    if (bytes > 0) {
+      receivedBytes += bytes;
+      silentTicks = 0;
+      decoder.decode(input.flip(), config.nowMs());
+      input.compact();
+    }
+  }
+
+  /** Sends what fits into the socket's buffer, and returns whether anything remains. */
+  private boolean send() throws IOException {
+    socket.send(session.encoder.pending());
+    boolean more = session.writePending();
+    socket.send(session.encoder.pending());
+    return more || session.encoder.pending().position() > 0;
+  }
+
+  /**
+   * Must precede a full read, after which HAProxy repeats unacknowledged updates. Needs the lock.
+   */
+  void acknowledge() {
+    if (!session.isReading() && session.encoder.hasSpace()) {
+      decoder.acknowledge(session.encoder);
+    }
+  }
+
+  /**
+   * Handles the updates that have arrived during the pause of the link's thread. Thread-safe; never
+   * blocks, and reads at most one buffer.
+   */
+  void pollUpdates() {
+    if (!pausing) {
+      return;
+    }
+    if (!lock.tryLock()) {
+      wakeUp();
+      return;
+    }
+    try {
+      if (pausing && !closed && pollFailure == null && !writing && !session.isReading()) {
+        detectPause();
+        receive();
+      }
+    } catch (IOException | RuntimeException e) {
+      pollFailure = e;
+      wakeUp();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private void rethrowPollFailure() throws IOException {
+    if (pollFailure instanceof IOException failure) {
+      throw failure;
+    }
+    if (pollFailure instanceof RuntimeException bug) {
+      throw bug;
+    }
+  }
+
+  /**
+   * Returns whether a write may go ahead without waiting for its confirmation. That ends when
+   * HAProxy has left a barrier unanswered for a whole tick, so that the status shows the lag. Needs
+   * the lock.
+   */
+  boolean acceptsWriteAtOnce() {
+    return !closed
+        && pollFailure == null
+        && !writing
+        && silentTicks <= 1
+        && session.isReady()
+        && session.encoder.pending().position() == 0;
+  }
+
+  /**
+   * Sends the encoded messages, and throws if the socket does not take them all. Needs the lock.
+   */
+  void sendAtOnce() throws IOException {
+    if (send()) {
+      wakeUp();
+      throw new IOException("HAProxy has not read the previous messages yet");
+    }
   }
 
   private void detectPause() {
@@ -204,6 +348,7 @@ final class PeerConnection {
       runtime.start(
           "ssyncd-haproxy-scan", new KeyScan(runtime, this, config.connector(), adminSocket));
     } else {
+      acknowledge();
       session.startRead(/* mayDelete= */ session.isAbsenceDeletion());
     }
   }
@@ -248,6 +393,9 @@ final class PeerConnection {
     }
     long cutoffMs = config.nowMs() - LocalEntry.TIME_TOLERANCE_MS;
     long horizonMs = proposer == null ? cutoffMs : config.nowMs() + RENEWAL_LEAD_MS;
+    if (!mayHaveExpiredRecords(state, horizonMs)) {
+      return;
+    }
     boolean deletes = proposer == null || proposer.isLeader();
     AtomicInteger budget = new AtomicInteger(MAX_RECORDS_PER_SWEEP);
     for (Scope scope : state.counts().keySet()) {
@@ -257,10 +405,7 @@ final class PeerConnection {
       state.visitExpiryCandidates(
           scope,
           horizonMs,
-          template ->
-              StickEntryCodec.decodeHeader(template)
-                  .map(header -> lifetimeMs(header.layout()))
-                  .orElse(Long.MAX_VALUE),
+          PeerConnection::lifetimeOfTemplateMs,
           record -> {
             StickEntry entry = StickEntryCodec.decode(record, tables.layout(scope));
             long lifetimeMs = entry == null ? Long.MAX_VALUE : lifetimeMs(entry.layout());
@@ -287,6 +432,39 @@ final class PeerConnection {
             return budget.decrementAndGet() > 0;
           });
     }
+  }
+
+  /** Looks ahead while the state does not change, so that an idle member can skip most sweeps. */
+  private boolean mayHaveExpiredRecords(TableView state, long horizonMs) {
+    long index = state.appliedIndex();
+    if (index != sweptIndex) {
+      sweptIndex = index;
+      nextSweepMs = 0;
+      return true;
+    }
+    if (horizonMs < nextSweepMs) {
+      return false;
+    }
+    nextSweepMs = horizonMs + IDLE_SWEEP_LEAD_MS;
+    for (Scope scope : state.counts().keySet()) {
+      if (scope.kind() == Kind.HAPROXY && nextSweepMs > 0) {
+        state.visitExpiryCandidates(
+            scope,
+            nextSweepMs,
+            PeerConnection::lifetimeOfTemplateMs,
+            record -> {
+              nextSweepMs = 0;
+              return false;
+            });
+      }
+    }
+    return nextSweepMs == 0;
+  }
+
+  private static long lifetimeOfTemplateMs(SessionRecord template) {
+    return StickEntryCodec.decodeHeader(template)
+        .map(header -> lifetimeMs(header.layout()))
+        .orElse(Long.MAX_VALUE);
   }
 
   private static long lifetimeMs(TableLayout layout) {

@@ -12,12 +12,16 @@ import java.io.IOException;
 import java.util.Iterator;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Exclusive access to HAProxy's tables for one write. It holds the connection's lock, except while
  * it waits or {@linkplain #yieldToLink yields}, so a lookup and the following {@link #put} are
  * atomic. Confined to the thread that opened it.
+ *
+ * <p>A writer from {@link #tryOpen} throws an {@link IOException} wherever it would have to wait.
+ * The mirrors stay correct, so another writer can repeat the write.
  */
 public final class PeerWriter implements AutoCloseable {
   private static final long RECENT_READ_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
@@ -25,6 +29,7 @@ public final class PeerWriter implements AutoCloseable {
   private final MemberRuntime runtime;
   private final PeerConnection connection;
   private final PeerSession session;
+  private final boolean mayBlock;
 
   /** HAProxy has closed the connection, for example because it is reloading. */
   public static final class ConnectionClosedException extends IOException {
@@ -35,7 +40,8 @@ public final class PeerWriter implements AutoCloseable {
     }
   }
 
-  private PeerWriter(MemberRuntime runtime, PeerConnection connection) {
+  private PeerWriter(MemberRuntime runtime, PeerConnection connection, boolean mayBlock) {
+    this.mayBlock = mayBlock;
     this.runtime = runtime;
     this.connection = connection;
     this.session = connection.session;
@@ -57,8 +63,39 @@ public final class PeerWriter implements AutoCloseable {
       connection.lock.unlock();
       throw e;
     }
+    connection.pollUpdates();
+    connection.acknowledge();
     connection.writing = true;
-    return new PeerWriter(runtime, connection);
+    return new PeerWriter(runtime, connection, /* mayBlock= */ true);
+  }
+
+  /** Returns a writer that never blocks, or null if the connection cannot take a write at once. */
+  static @Nullable PeerWriter tryOpen(MemberRuntime runtime, PeerConnection connection) {
+    if (!connection.lock.tryLock()) {
+      return null;
+    }
+    connection.pollUpdates();
+    if (connection.acceptsWriteAtOnce()) {
+      return new PeerWriter(runtime, connection, /* mayBlock= */ false);
+    }
+    connection.lock.unlock();
+    return null;
+  }
+
+  public boolean mayBlock() {
+    return mayBlock;
+  }
+
+  /** Throws if this writer must not block. */
+  public void requireMayBlock() throws IOException {
+    if (!mayBlock) {
+      throw new IOException("the write would have to wait");
+    }
+  }
+
+  private void await(BooleanSupplier condition) throws IOException, InterruptedException {
+    requireMayBlock();
+    connection.await(condition);
   }
 
   public LocalTables tables() {
@@ -153,7 +190,7 @@ public final class PeerWriter implements AutoCloseable {
   /** Zeroes a key of a summed table, and returns whether any balancer had counted it. */
   public boolean resetCounters(OpaqueKey key) throws IOException, InterruptedException {
     boolean counted = tables().summed().reset(key, session.encoder);
-    connection.await(session.encoder::hasSpace);
+    await(session.encoder::hasSpace);
     return counted;
   }
 
@@ -181,13 +218,15 @@ public final class PeerWriter implements AutoCloseable {
       tables().onWrittenDuringRead(key);
     }
     if (!session.encoder.hasSpace()) {
-      connection.await(session.encoder::hasSpace);
+      await(session.encoder::hasSpace);
     }
   }
 
   /** Lets the link handle live updates and heartbeats. Call every few milliseconds. */
   public void yieldToLink() throws IOException, InterruptedException {
-    runUnlocked(() -> true);
+    if (mayBlock) {
+      runUnlocked(() -> true);
+    }
   }
 
   /** A task for {@link #runUnlocked}. */
@@ -198,6 +237,7 @@ public final class PeerWriter implements AutoCloseable {
 
   /** Runs a task that may block and does not use this writer, while the link keeps working. */
   public boolean runUnlocked(BlockingTask task) throws IOException, InterruptedException {
+    requireMayBlock();
     boolean result;
     connection.lock.unlock();
     try {
@@ -214,12 +254,15 @@ public final class PeerWriter implements AutoCloseable {
 
   /**
    * Waits until HAProxy has processed all changes. A full table may still have dropped some. During
-   * a full read, HAProxy processes changes but confirms nothing, so this method does not wait.
+   * a full read, HAProxy processes changes but confirms nothing, so this method does not wait. A
+   * writer that must not block only sends the changes, and the link's next barrier confirms them.
    */
   public void flush() throws IOException, InterruptedException {
-    if (!session.isReading()) {
+    if (!mayBlock) {
+      connection.sendAtOnce();
+    } else if (!session.isReading()) {
       long barrier = session.sendBarrier();
-      connection.await(() -> session.hasPassed(barrier));
+      await(() -> session.hasPassed(barrier));
     }
   }
 
@@ -272,14 +315,17 @@ public final class PeerWriter implements AutoCloseable {
 
   /** Waits for a running full read, after which the mirrors are current. */
   public void awaitEndOfRead() throws IOException, InterruptedException {
-    connection.await(() -> !session.isReading() && session.encoder.hasSpace());
+    await(() -> !session.isReading() && session.encoder.hasSpace());
   }
 
   @Override
   public void close() {
     connection.writing = false;
     tables().onWriterClosed();
+    boolean linkHasWork = mayBlock || session.encoder.pending().position() > 0;
     connection.lock.unlock();
-    connection.wakeUp();
+    if (linkHasWork) {
+      connection.wakeUp();
+    }
   }
 }

@@ -17,7 +17,8 @@
  *       HAProxy also asks its other peers.
  *   <li>It confirms every {@code partial} after the preceding messages. That exchange is the write
  *       barrier and the liveness check. Three seconds of silence end the connection.
- *   <li>It acknowledges entries that it has dropped. Only a full read verifies a write.
+ *   <li>It acknowledges entries that it has dropped. Only a full read verifies a write. ssyncd
+ *       avoids the acknowledgements by giving all updates the same ID.
  *   <li>It repeats unacknowledged updates of any age, without their times. Until the first read has
  *       ended, an update does not count as a new use.
  *   <li>A full read skips entries that are used meanwhile. An entry is missing only if two passes

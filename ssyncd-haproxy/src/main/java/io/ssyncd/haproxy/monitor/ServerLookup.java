@@ -95,7 +95,7 @@ final class ServerLookup {
   int idOf(String table, String key) {
     List<Server> owners = findOwners(table, key);
     int id = owners.isEmpty() ? 0 : owners.get(0).id();
-    return owners.stream().allMatch(server -> server.id() == id) ? id : 0;
+    return owners.size() == 1 || owners.stream().allMatch(server -> server.id() == id) ? id : 0;
   }
 
   /** Returns whether this balancer has the server, but sends no clients to it. */

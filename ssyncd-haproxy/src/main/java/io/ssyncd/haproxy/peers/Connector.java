@@ -20,8 +20,8 @@ public interface Connector {
   boolean isListening(SocketAddress address) throws IOException;
 
   /**
-   * A connection on which only {@link #await} blocks. Confined to one thread, except for {@link
-   * #wakeUp}.
+   * A connection on which only {@link #await} blocks. One thread may wait while another reads or
+   * writes, and any thread may call {@link #wakeUp}.
    */
   interface ByteStream extends Closeable {
     /** Returns whether the connection is established. */

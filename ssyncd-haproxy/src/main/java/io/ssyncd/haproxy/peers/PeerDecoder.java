@@ -77,6 +77,7 @@ public final class PeerDecoder {
   private final Set<TableState> unacknowledged = new LinkedHashSet<>();
   private final ServerDictionary dictionary;
   private @Nullable TableState current;
+  private boolean undatedUpdates;
 
   public PeerDecoder(Listener listener, ServerDictionary dictionary) {
     this.listener = listener;
@@ -184,6 +185,7 @@ public final class PeerDecoder {
     if (live) {
       table.lastLiveUpdateId = table.lastUpdateId;
       unacknowledged.add(table);
+      undatedUpdates |= expireMs == 0;
     }
     if (key.length > OpaqueKey.MAX_KEY_BYTES) {
       listener.onOversizedKey(table.definition);
@@ -283,11 +285,20 @@ public final class PeerDecoder {
         : dictionary.getIfCertain(server.slot(), table, server.id());
   }
 
+  /**
+   * Returns whether an update of a table without expiry is unacknowledged. If HAProxy repeated it
+   * on the next connection, no full read could show that it is old.
+   */
+  public boolean hasUndatedUpdates() {
+    return undatedUpdates;
+  }
+
   /** Acknowledges the live updates, so that HAProxy does not repeat them after a full read. */
   public void acknowledge(PeerEncoder to) {
     for (TableState table : unacknowledged) {
       to.acknowledge(table.definition, table.lastLiveUpdateId);
     }
     unacknowledged.clear();
+    undatedUpdates = false;
   }
 }

@@ -15,11 +15,16 @@ public final class PeerEncoder {
   private static final int BUFFER_BYTES = 256 * 1024;
   private static final int DICTIONARY_SLOT = 1;
 
+  /**
+   * HAProxy uses an update's ID only to acknowledge it, and only if it differs from the previous
+   * one, which is 0 at first. ssyncd has no use for acknowledgements, and each would wake a thread.
+   */
+  private static final int UPDATE_ID = 0;
+
   private final ByteBuffer pending = ByteBuffer.allocate(BUFFER_BYTES);
   private final ByteBuffer body = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
   private final ByteBuffer serverField = ByteBuffer.allocate(2 * StickEntryCodec.MAX_SERVER_BYTES);
   private int currentTableId;
-  private int lastUpdateId;
 
   /** Returns the unsent bytes, in a buffer that is positioned after them. */
   public ByteBuffer pending() {
@@ -55,7 +60,7 @@ public final class PeerEncoder {
       throw new IllegalArgumentException("the entry does not fit " + table.scope());
     }
     select(table);
-    body.putInt(++lastUpdateId).putInt(lifetimeMs);
+    body.putInt(UPDATE_ID).putInt(lifetimeMs);
     byte[] key = entry.key().key().toArray();
     if (layout.keyType == KeyType.STRING) {
       Varint.write(key.length - 1, body);

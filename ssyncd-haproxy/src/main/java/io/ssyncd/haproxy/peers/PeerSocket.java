@@ -11,7 +11,9 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
-/** A non-blocking connection to HAProxy. Confined to one thread, except for {@link #wakeUp}. */
+/**
+ * A non-blocking connection to HAProxy. Threads may share it like a {@link Connector.ByteStream}.
+ */
 public final class PeerSocket implements Closeable {
   /** The name under which haproxy.cfg must list ssyncd. */
   private static final String OWN_NAME = "ssyncd";
@@ -114,8 +116,11 @@ public final class PeerSocket implements Closeable {
   /** Sends as many of the bytes before the buffer's position as fit, and keeps the others. */
   public void send(ByteBuffer pending) throws IOException {
     if (pending.position() > 0) {
-      stream.write(pending.flip());
-      pending.compact();
+      try {
+        stream.write(pending.flip());
+      } finally {
+        pending.compact();
+      }
     }
   }
 

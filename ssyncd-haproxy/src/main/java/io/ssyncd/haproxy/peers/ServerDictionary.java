@@ -32,7 +32,18 @@ public final class ServerDictionary {
 
   private static final int MAX_SERVER_IDS = 65_536;
 
-  private record ServerId(Scope table, int id) {}
+  private record ServerId(Scope table, int id) {
+    // These two methods are written out, because the generated ones are slow with the C1 compiler.
+    @Override
+    public boolean equals(@Nullable Object other) {
+      return other instanceof ServerId that && id == that.id && table.equals(that.table);
+    }
+
+    @Override
+    public int hashCode() {
+      return table.hashCode() * 31 + id;
+    }
+  }
 
   private final @Nullable Bytes[] names = new Bytes[SLOTS];
 

@@ -5,6 +5,7 @@ import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -68,6 +69,11 @@ public final class ChangePublisher {
 
   public boolean isIngesting() {
     return leader != null;
+  }
+
+  /** See {@link PollingIntake#permittedPauseNanos}. */
+  public long permittedPauseNanos() {
+    return leader instanceof PollingIntake intake ? intake.permittedPauseNanos() : 0;
   }
 
   /** Returns the replicated state, or null while the source is stopped. */
@@ -221,7 +227,9 @@ public final class ChangePublisher {
       // A later read supplies the name; see UnknownServerRecovery.
       return;
     }
-    pendingDeletions.remove(entry.key());
+    if (!pendingDeletions.isEmpty()) {
+      pendingDeletions.remove(entry.key());
+    }
     Intake intake = leader;
     if (intake != null) {
       // After an overflow, the node requests a resync, which finds the dropped change.
@@ -254,7 +262,7 @@ public final class ChangePublisher {
    * Offers the deferred changes if they are due, and returns the nanoseconds until the next are.
    */
   public synchronized long flushDeferredIfDue(long nowNanos) {
-    if (nowNanos - deferredUntilNanos >= 0) {
+    if (!deferred.isEmpty() && nowNanos - deferredUntilNanos >= 0) {
       flushDeferred();
     }
     return deferred.isEmpty() ? Long.MAX_VALUE : deferredUntilNanos - nowNanos;

@@ -12,7 +12,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * HAProxy's side of one peers connection. It shares no codec with the product, apart from {@link
@@ -72,7 +71,8 @@ final class ModelPeerSession implements SimulatedSockets.Handler {
   private long teachingOriginId;
   private long pushedId;
   private int confirmationsDue;
-  private @Nullable Integer unacknowledgedId;
+  private int receivedId;
+  private int confirmedId;
   private long receivedMs;
   private long heartbeatMs;
 
@@ -195,7 +195,7 @@ final class ModelPeerSession implements SimulatedSockets.Handler {
 
   private void onUpdate(ByteBuffer message) {
     require(definitionReceived, "an update before its table's definition");
-    unacknowledgedId = message.getInt();
+    receivedId = message.getInt();
     int lifetimeMs = message.getInt();
     String key = readText(message);
     int serverId = (int) Varint.read(message);
@@ -220,11 +220,11 @@ final class ModelPeerSession implements SimulatedSockets.Handler {
       learning = true;
       output.putShort((short) RESYNC_REQUEST);
     }
-    if (unacknowledgedId != null) {
+    if (receivedId != confirmedId) {
       Varint.write(TABLE_ID, body);
-      body.putInt(unacknowledgedId);
+      body.putInt(receivedId);
       endMessage(ACK);
-      unacknowledgedId = null;
+      confirmedId = receivedId;
     }
     if (!stepScheduled && sendEntries()) {
       for (; confirmationsDue > 0; confirmationsDue--) {

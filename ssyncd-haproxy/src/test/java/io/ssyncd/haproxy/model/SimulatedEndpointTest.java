@@ -11,6 +11,8 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.peer.NonBlockingSink;
+import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.session.Bytes;
@@ -25,6 +27,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -68,6 +71,14 @@ class SimulatedEndpointTest {
         endpoint
             .sink()
             .write(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
+      }
+
+      /** Offers the new commits to the sink, and returns whether it wrote them without blocking. */
+      boolean trySync() {
+        endpoint.sink().changed(cluster.drainAcceptedMutations());
+        return ((NonBlockingSink) endpoint.sink())
+            .tryWrite(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE))
+            .isPresent();
       }
 
       /** Returns the growing list of the records that this standby offers to the leader. */
@@ -145,6 +156,84 @@ class SimulatedEndpointTest {
     assertThat(standby.haproxy.assignments()).isEqualTo(servers);
     assertThat(standby.haproxy.isFilled()).isTrue();
     site.await(() -> standby.readiness() == Readiness.State.READY);
+  }
+
+  @Test
+  void writesOnlySmallCommitsToAFilledProcessWithoutBlocking() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    Site.Balancer standby = site.new Balancer("b", "a");
+    leader.populate(1);
+    site.await(() -> standby.link().tables() != null);
+    assertThat(standby.trySync()).isFalse();
+    standby.sync();
+
+    SortedMap<String, String> few = leader.populate(20);
+    assertThat(standby.trySync()).isTrue();
+    site.await(() -> standby.haproxy.assignments().equals(few));
+
+    SortedMap<String, String> many = leader.populate(400);
+    assertThat(standby.trySync()).isFalse();
+    standby.sync();
+    site.await(() -> standby.haproxy.assignments().equals(many));
+  }
+
+  @Test
+  void leavesAnUnknownServerToAQueuedWrite() throws Exception {
+    Site.Balancer standby = site.new Balancer("a");
+    standby.sync();
+    site.new Balancer("b").lead().populate(1);
+
+    assertThat(standby.trySync()).isFalse();
+    standby.sync();
+
+    site.await(() -> standby.haproxy.command("show table shop").contains("client0"));
+  }
+
+  @Test
+  void batchPollsTheUpdatesThatArriveDuringAPause() throws Exception {
+    Site.Balancer leader = site.new Balancer("a").lead();
+    AtomicReference<Runnable> poller = new AtomicReference<>();
+    leader
+        .link()
+        .start(
+            new PollingIntake() {
+              @Override
+              public void setPoller(Runnable action) {
+                poller.set(action);
+              }
+
+              @Override
+              public long permittedPauseNanos() {
+                return Duration.ofMillis(20).toNanos();
+              }
+
+              @Override
+              public boolean offer(Mutation mutation) {
+                return site.cluster.offer(mutation);
+              }
+
+              @Override
+              public TableView table() {
+                return site.cluster.table();
+              }
+
+              @Override
+              public void replaced() {
+                site.cluster.replaced();
+              }
+            });
+    site.simulator.runFor(Duration.ofMillis(100));
+
+    int leftToThePoller = 0;
+    for (int clients = 1; clients <= 40; clients++) {
+      leader.haproxy.visit("client" + clients);
+      site.simulator.runFor(Duration.ofMillis(5));
+      leftToThePoller += clients - site.recordCount();
+      poller.get().run();
+      assertThat(site.recordCount()).isEqualTo(clients);
+    }
+
+    assertThat(leftToThePoller).isGreaterThan(20);
   }
 
   @Test

@@ -123,6 +123,7 @@ final class SimulatedSockets {
     private final Pipe toClient;
     private @Nullable Handler handler;
     private @Nullable CompletableFuture<Void> waiting;
+    private boolean watchingInput;
     private boolean wakeUpPending;
     private boolean endOfInput;
 
@@ -134,7 +135,7 @@ final class SimulatedSockets {
 
     void respond(ByteBuffer bytes) {
       if (handler != null && bytes.hasRemaining()) {
-        toClient.send(bytes, this::endWait);
+        toClient.send(bytes, this::onInput);
       }
     }
 
@@ -144,7 +145,7 @@ final class SimulatedSockets {
       toClient.deliver(
           () -> {
             endOfInput = true;
-            endWait();
+            onInput();
           });
     }
 
@@ -178,8 +179,9 @@ final class SimulatedSockets {
 
     @Override
     public void await(int operations, long timeoutMs) throws InterruptedException {
+      watchingInput = operations == SelectionKey.OP_READ;
       boolean ready =
-          operations != SelectionKey.OP_READ || toClient.arrived.hasRemaining() || endOfInput;
+          watchingInput ? toClient.arrived.hasRemaining() || endOfInput : operations != 0;
       if (!ready && !wakeUpPending) {
         waiting = new CompletableFuture<>();
         try {
@@ -198,6 +200,12 @@ final class SimulatedSockets {
     public void wakeUp() {
       wakeUpPending = true;
       endWait();
+    }
+
+    private void onInput() {
+      if (watchingInput) {
+        endWait();
+      }
     }
 
     private void endWait() {

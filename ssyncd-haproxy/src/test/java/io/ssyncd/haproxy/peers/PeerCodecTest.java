@@ -42,7 +42,7 @@ class PeerCodecTest {
     OpaqueRecord record = decode(DecodedStream.SHOP + "0a810701780503800161").records.get(0);
 
     assertThat(HexFormat.of().formatHex(DecodedStream.encode(StickEntryCodec.decode(record, null))))
-        .isEqualTo(DecodedStream.SHOP + "0a850f00000001000003e801780003010161");
+        .isEqualTo(DecodedStream.SHOP + "0a850f00000000000003e801780003010161");
   }
 
   @Test

@@ -5,6 +5,7 @@ import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
@@ -14,6 +15,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeoutException;
@@ -26,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * {@link UnwrittenRecordEstimator}.
  *
  * <p>Any thread may submit work. The work runs on a dedicated thread, {@code
- * ssyncd-write-KIND-NAME}.
+ * ssyncd-write-KIND-NAME}, except for {@link #tryWriteWithoutBlocking}.
  */
 public final class FeedWriter {
   private static final Logger log = LoggerFactory.getLogger(LocalFeed.class);
@@ -122,6 +124,30 @@ public final class FeedWriter {
                 health.onWriteCompleted(write, reports, allScopes);
               }
             }));
+  }
+
+  /**
+   * Performs a standby sync write on the caller's thread, unless that would block or overtake
+   * queued work. The order must cover all unwritten changes.
+   *
+   * @return the reports, or empty if the write must be queued instead
+   */
+  Optional<List<ScopeReport>> tryWriteWithoutBlocking(WriteOrder order) {
+    if (tasks.isBusy()) {
+      return Optional.empty();
+    }
+    Optional<List<ScopeReport>> reports =
+        endpoint.queryOrFallback(
+            end ->
+                end.sink() instanceof NonBlockingSink sink
+                    ? sink.tryWrite(order)
+                    : Optional.empty(),
+            Optional.empty());
+    if (reports.isPresent()) {
+      backlog.markUpToDate();
+      health.onWriteCompleted(order, reports.get(), order.scopes().isEmpty());
+    }
+    return reports;
   }
 
   private List<ScopeReport> writeOnCurrentThread(WriteOrder order)

@@ -132,7 +132,7 @@ public final class SinkWriteHealthTracker {
     lastError = null;
     reloadGrace.onProblemEnded();
     writes++;
-    boolean complete = reports.stream().allMatch(ScopeReport::complete);
+    boolean complete = !Lists.any(reports, report -> !report.complete());
     transitionUnlessPromotionIsWriting(
         complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
     logUnrestoredRecordsIfReasonsChanged();

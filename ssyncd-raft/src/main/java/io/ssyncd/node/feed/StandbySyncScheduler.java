@@ -34,7 +34,6 @@ import java.util.SortedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,8 +42,9 @@ import org.jspecify.annotations.Nullable;
  * configured interval and CPU budget, and are cancelled as soon as this member is elected.
  *
  * <p>A record kind without an interval, by default HAProxy, is written as soon as a log entry is
- * applied. Entries that are applied during a write form the next write, so batches grow with the
- * load. All other record kinds wait for {@link #tick}.
+ * applied. The applying thread does that itself if the sink can write without blocking. Otherwise
+ * the write is queued. Entries that are applied during a queued write form the next write, so
+ * batches grow with the load. All other record kinds wait for {@link #tick}.
  *
  * <p>An active-active proxy is written in every Raft role, and also without a quorum.
  *
@@ -346,18 +346,18 @@ public final class StandbySyncScheduler implements TableListener {
     }
     if (!mutations.isEmpty() && !feedSyncs.isEmpty()) {
       Set<Scope> touched = changedScopes(mutations);
-      feedSyncs
-          .values()
-          .forEach(
-              each -> {
-                Set<Scope> its =
-                    touched.stream()
-                        .filter(each.localFeed()::acceptsRecordsFrom)
-                        .collect(Collectors.toSet());
-                if (!its.isEmpty()) {
-                  markChanged(each, its);
-                }
-              });
+      for (StandbySyncTracker feed : feedSyncs.values()) {
+        Set<Scope> its = new HashSet<>();
+        for (Scope scope : touched) {
+          if (feed.localFeed().acceptsRecordsFrom(scope)) {
+            its.add(scope);
+          }
+        }
+        if (!its.isEmpty()
+            && !(entry instanceof Entry.Batch && tryWriteWithoutBlocking(feed, its))) {
+          markChanged(feed, its);
+        }
+      }
     } else if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear) {
       requestFullSync();
@@ -376,6 +376,18 @@ public final class StandbySyncScheduler implements TableListener {
   private void requestFullSync() {
     feeds.allFeeds().forEach(local -> local.onRecordsChanged(List.of()));
     feedSyncs.values().forEach(each -> markChanged(each, Set.of()));
+  }
+
+  private boolean tryWriteWithoutBlocking(StandbySyncTracker feed, Set<Scope> scopes) {
+    if (!mayWrite(feed.localFeed()) || !isWrittenOnCommit(feed) || !isExemptFromCpuLimit(feed)) {
+      return false;
+    }
+    long cpuNanosBefore = runtime.threadCpuNanos();
+    boolean written =
+        feed.tryWriteWithoutBlocking(
+            WriteOrder.ofStandbySyncToLiveProxy(table, scopes, () -> mayWrite(feed.localFeed())));
+    budget.recordUsageWithoutPause(runtime.threadCpuNanos() - cpuNanosBefore, runtime.nanoTime());
+    return written;
   }
 
   private void markChanged(StandbySyncTracker feed, Set<Scope> scopes) {
@@ -406,7 +418,7 @@ public final class StandbySyncScheduler implements TableListener {
       if (key.kind() != kind || !key.scopeName().equals(name)) {
         name = key.scopeName();
         kind = key.kind();
-        touched.add(new Scope(kind, name));
+        touched.add(key.scope());
       }
     }
     return touched;

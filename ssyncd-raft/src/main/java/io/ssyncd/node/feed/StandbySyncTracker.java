@@ -13,6 +13,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
@@ -21,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  * Tracks a follower's periodic writes (standby sync) of one farm or record kind to the proxy or the
  * kernel: what has changed since the last write, and when the next write is due.
  *
- * <p>The thread that applies log entries records changes, and any thread may read the status. All
- * other methods run on the node thread.
+ * <p>The thread that applies log entries writes or records changes, and any thread may read the
+ * status. All other methods run on the node thread.
  */
 final class StandbySyncTracker {
   /** A warning is raised if the initial standby sync takes longer than this. */
@@ -215,6 +216,34 @@ final class StandbySyncTracker {
     return now;
   }
 
+  /**
+   * Writes the changes of one log entry on the calling thread, if all earlier changes are written
+   * and the sink can do so without blocking. Returns false if the caller must record the changes.
+   */
+  synchronized boolean tryWriteWithoutBlocking(WriteOrder order) {
+    if (isWriting() || fullSyncNeeded || unwrittenLogEntryCount() > 0 || pauseReason != null) {
+      return false;
+    }
+    Optional<List<ScopeReport>> reports = local.writer().tryWriteWithoutBlocking(order);
+    if (reports.isEmpty()) {
+      return false;
+    }
+    if (local.health().describeRecordsThatFailedToRestore() != null) {
+      // The status must show a lag while records are missing.
+      changeCount++;
+    }
+    countWrite(reports.get());
+    lastWriteEndNanos = runtime.nanoTime();
+    return true;
+  }
+
+  private void countWrite(List<ScopeReport> reports) {
+    writes++;
+    for (ScopeReport report : reports) {
+      records += report.applied() + report.removed();
+    }
+  }
+
   /** Cancels the running write, if any. Thread-safe. */
   void cancelWrite() {
     CancellableTask<?> now = write;
@@ -241,8 +270,7 @@ final class StandbySyncTracker {
               ? changeCountAtWriteStart
               : writtenChangeCount;
       initialSync.reset();
-      writes++;
-      records += reports.stream().mapToLong(each -> each.applied() + each.removed()).sum();
+      countWrite(reports);
       retry.reset();
     }
     retryDelay = reports == null ? retry.nextDelay() : null;

@@ -141,8 +141,8 @@ final class UnwrittenRecordEstimator {
   }
 
   /**
-   * Marks all changes so far as written. Called on the leader, because its changes come from its
-   * own proxy or kernel and are therefore already there.
+   * Marks all changes so far as written. The leader calls it without a write, because its changes
+   * come from its own proxy or kernel and are therefore already there.
    */
   synchronized void markUpToDate() {
     written = changes;

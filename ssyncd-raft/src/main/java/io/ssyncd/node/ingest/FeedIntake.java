@@ -3,7 +3,7 @@ package io.ssyncd.node.ingest;
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.RecordCodec;
-import io.ssyncd.node.Intake;
+import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -35,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * <p>An overflow keeps the changes that are already queued. Otherwise a table that is larger than
  * the queue could never be replicated completely.
  */
-public final class FeedIntake implements Intake {
+public final class FeedIntake implements PollingIntake {
   /** The maximum number of keys with a queued change. */
   public static final int MAX_KEYS = 262_144;
 
@@ -66,6 +66,8 @@ public final class FeedIntake implements Intake {
   private Consumer<SessionRecord> uncommitted = record -> {};
   private Runnable onFullBatch = () -> {};
   private volatile ToLongFunction<Kind> aheadMs = kind -> 0;
+  private volatile Runnable poller = () -> {};
+  private volatile long commitIntervalNanos;
   private long bytes;
   private boolean overflowed;
   private boolean refused;
@@ -119,6 +121,20 @@ public final class FeedIntake implements Intake {
   /** Sets how far the timestamps in the log are ahead of the queued ones. */
   public void setClockOffset(ToLongFunction<Kind> offsetMs) {
     aheadMs = offsetMs;
+  }
+
+  @Override
+  public void setPoller(Runnable newPoller) {
+    poller = newPoller;
+  }
+
+  @Override
+  public long permittedPauseNanos() {
+    return isEmpty() ? 0 : commitIntervalNanos;
+  }
+
+  void setCommitIntervalNanos(long nanos) {
+    commitIntervalNanos = nanos;
   }
 
   /** Works like {@link #offer}, but keeps an already queued record that is at least as new. */
@@ -199,6 +215,8 @@ public final class FeedIntake implements Intake {
    */
   boolean drainInto(
       BatchBuilder batch, RecordLimiter limits, Predicate<Kind> isSupportedByAllMembers) {
+    // The source offers changes under its own locks, so this queue must not be locked yet.
+    poller.run();
     synchronized (pending) {
       boolean moved = false;
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {

@@ -147,6 +147,7 @@ public final class IngestBatcher {
   /** Registers a queue whose changes are included in future batches. Thread-safe. */
   public void addQueue(FeedIntake intake) {
     intake.setFullBatchListener(this::onFullBatchQueued);
+    intake.setCommitIntervalNanos(commitIntervalNanos);
     intakes.add(intake);
   }
 

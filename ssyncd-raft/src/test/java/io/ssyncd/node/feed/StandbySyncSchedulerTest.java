@@ -170,6 +170,40 @@ class StandbySyncSchedulerTest {
   }
 
   @Test
+  void applyingThreadWritesOnlyWhileThisMemberFollows() {
+    start(DEFAULTS);
+    haproxy.writesWithoutBlocking = true;
+    commit(Kind.HAPROXY);
+    assertThat(haproxy.count("tryWrite")).isOne();
+    assertWriteCounts(1, 1);
+
+    scheduler.cancelStandbySyncUnlessFollower(Role.CANDIDATE);
+    commit(Kind.HAPROXY);
+    assertThat(haproxy.count("tryWrite")).isOne();
+  }
+
+  @Test
+  void applyingThreadNeitherOvertakesAWriteNorHidesItsFailure() {
+    start(DEFAULTS);
+    haproxy.failures.set(1);
+    CompletableFuture<Void> gate = startBlockedWrite();
+    haproxy.writesWithoutBlocking = true;
+    commit(Kind.HAPROXY);
+    gate.complete(null);
+    assertWriteCounts(2, 1);
+    commit(Kind.HAPROXY);
+    assertThat(haproxy.count("tryWrite")).isZero();
+  }
+
+  @Test
+  void applyingThreadRespectsTheInterval() {
+    start(HOURLY);
+    haproxy.writesWithoutBlocking = true;
+    commit(Kind.HAPROXY);
+    assertThat(haproxy.count("tryWrite")).isZero();
+  }
+
+  @Test
   void commitStartsNoWriteWithoutQuorum() {
     start(DEFAULTS);
     tick(/* quorum= */ false);

@@ -60,6 +60,21 @@ class FeedIntakeTest {
   }
 
   @Test
+  void sourceMayPauseOnlyUntilTheBatchThatPollsIt() {
+    FeedIntake intake = intake(F1, 8);
+    intake.setCommitIntervalNanos(20);
+    intake.setPoller(() -> assertThat(intake.offer(put("late", 1))).isTrue());
+    assertThat(intake.offer(put("early", 1))).isTrue();
+    assertThat(intake.permittedPauseNanos()).isEqualTo(20);
+
+    BatchBuilder batch = new BatchBuilder();
+    assertThat(intake.drainInto(batch, limits, kind -> true)).isTrue();
+
+    assertThat(batch.mutations()).isEqualTo(2);
+    assertThat(intake.permittedPauseNanos()).isZero();
+  }
+
+  @Test
   void queueRejectsLargeXtRecentEntriesAtItsByteLimit() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     int taken = 0;
