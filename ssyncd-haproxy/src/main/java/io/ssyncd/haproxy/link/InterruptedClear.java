@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
  */
 final class InterruptedClear {
   private static final int SPARED_ENTRIES = 2;
-  private static final String EXPIRY = " exp=";
+  static final String EXPIRY = " exp=";
   private static final Pattern KEY = Pattern.compile(" key=(.*) use=");
   private static final Pattern FLAG = Pattern.compile(" gp[ct]\\d+=[1-9]");
   private static final Logger log = LoggerFactory.getLogger(InterruptedClear.class);
@@ -117,7 +117,7 @@ final class InterruptedClear {
     }
   }
 
-  private static long remainingMs(String line) {
+  static long remainingMs(String line) {
     int start = line.indexOf(EXPIRY) + EXPIRY.length();
     int end = line.indexOf(' ', start);
     return Long.parseLong(line, start, end < 0 ? line.length() : end, 10);

@@ -21,6 +21,8 @@ import java.util.Deque;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
+import java.util.StringJoiner;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -29,6 +31,8 @@ import org.slf4j.LoggerFactory;
  * replaces the periodic read of large tables, because HAProxy reports no new entry while it sends a
  * full read. If the list does not match the mirrors, a full read decides instead. Runs on a thread
  * of its own.
+ *
+ * <p>A table is not listed if its {@link EntryCount} proves that it has lost nothing.
  *
  * <p>It applies from 5,000 entries. Full reads then run only at a promotion, a reload, a handover
  * and {@code ssyncdctl write}, and after an overdue transfer. A new leader with more than 20,000
@@ -40,6 +44,12 @@ final class KeyScan implements Runnable {
 
   /** Leaves most of a CPU core to the replication of new entries. */
   private static final Pacer PACER = new Pacer(9, Duration.ZERO, Duration.ofMillis(50));
+
+  /**
+   * One in this many scans lists every table, in case HAProxy counts something unknown. It must
+   * stay below 256, after which the mirrors' marks repeat.
+   */
+  private static final int SCANS_PER_LISTING = 64;
 
   private static final int MAX_UNKNOWN_KEYS = 65_536;
 
@@ -92,10 +102,18 @@ final class KeyScan implements Runnable {
         return;
       }
       String section = peers.name();
+      // HAProxy does not report the entries that it receives from a plain peer or an old process.
+      boolean mayCount =
+          peers.remotePeers() == 1 && !transferOutstanding && readNumber % SCANS_PER_LISTING != 0;
       List<Scope> scopes = new ArrayList<>(tables.scopes());
       scopes.addAll(tables.summed().scopes());
       for (Scope scope : scopes) {
-        list(admin, scope, scope.name().startsWith("/") ? section + scope.name() : scope.name());
+        String name = scope.name().startsWith("/") ? section + scope.name() : scope.name();
+        if (!mayCount
+            || tables.layout(scope) == null
+            || !new EntryCount(connection, admin, scope, name, readNumber).provesTableComplete()) {
+          list(admin, scope, name);
+        }
       }
       listed = true;
     } catch (IOException | IllegalArgumentException | IndexOutOfBoundsException e) {
@@ -117,6 +135,9 @@ final class KeyScan implements Runnable {
     List<String> headers = new ArrayList<>();
     InterruptedClear clear = new InterruptedClear(runtime, name, layout.keyType, layout.expireMs());
     Deque<String> backlog = new ArrayDeque<>();
+    if (replicated != null) {
+      collectUnmirroredKeysAgain(scope);
+    }
     admin.stream(
         "show table " + name,
         lines -> {
@@ -135,6 +156,20 @@ final class KeyScan implements Runnable {
     }
     clear.complete(admin);
     process(scope, layout, backlog, 0);
+  }
+
+  private void collectUnmirroredKeysAgain(Scope scope) throws IOException, InterruptedException {
+    connection.lock.lock();
+    try {
+      if (tables.readNumber() != readNumber) {
+        throw new IOException("a full read has started");
+      }
+      tables.unmirrored.onListingStarted(scope);
+      // The listing must show the entries that earlier erasures create.
+      awaitBarrier(connection);
+    } finally {
+      connection.lock.unlock();
+    }
   }
 
   private void process(Scope scope, TableLayout layout, Deque<String> backlog, int linesToLeave)
@@ -159,16 +194,21 @@ final class KeyScan implements Runnable {
     byte[] key = parseKey(layout.keyType, line.substring(line.indexOf(KEY) + KEY.length(), end));
     boolean expired =
         layout.expireMs() != 0 && (line.indexOf(" exp=0 ", end) > 0 || line.endsWith(" exp=0"));
-    if (expired || key.length > OpaqueKey.MAX_KEY_BYTES) {
+    if (key.length > OpaqueKey.MAX_KEY_BYTES) {
+      tables.unmirrored.forget(scope);
       return;
     }
     if (tables.readNumber() != readNumber || unknown.size() > MAX_UNKNOWN_KEYS) {
       throw new IOException("a full read has started, or is needed");
     }
     OpaqueKey listed = new OpaqueKey(scope, Bytes.of(key));
+    if (!expired && tables.markAsSeen(listed)) {
+      return;
+    }
+    tables.unmirrored.add(listed);
     // HAProxy reports an entry after its request. An erased entry has no server and is not
     // mirrored.
-    if (!tables.markAsSeen(listed)
+    if (!expired
         && line.startsWith(AFTER_KEY + "0 ", end)
         && line.indexOf(" server_key=-", end) < 0) {
       unknown.add(listed);
@@ -196,6 +236,34 @@ final class KeyScan implements Runnable {
       case STRING -> unescape(text, key);
     }
     return key.toByteArray();
+  }
+
+  /** Converts a key to an argument of a command, or returns null if it has no safe form. */
+  static @Nullable String formatKey(KeyType type, OpaqueKey key) {
+    ByteBuffer bytes = ByteBuffer.wrap(key.key().toArray()).position(1);
+    return switch (type) {
+      case INTEGER -> Integer.toUnsignedString(bytes.getInt());
+      case IP, IPV6 -> {
+        StringJoiner address = new StringJoiner(type == KeyType.IP ? "." : ":");
+        while (bytes.hasRemaining()) {
+          address.add(
+              type == KeyType.IP
+                  ? Integer.toString(bytes.get() & 0xFF)
+                  : Integer.toHexString(bytes.getChar()));
+        }
+        yield address.toString();
+      }
+      case STRING -> {
+        String text = key.key().latin1().substring(1);
+        // Clients choose the keys. Those that could end a command are not sent, even in quotes.
+        boolean plain =
+            !text.isEmpty()
+                && text.chars()
+                    .allMatch(next -> next >= ' ' && next <= '~' && ";\\<".indexOf(next) < 0);
+        yield plain ? AdminSocket.quote(text) : null;
+      }
+      case BINARY -> null;
+    };
   }
 
   private static void unescape(String text, ByteArrayOutputStream to) {
@@ -234,11 +302,16 @@ final class KeyScan implements Runnable {
     }
   }
 
+  /** Waits until HAProxy and the mirrors have each other's updates. Needs the connection's lock. */
+  static void awaitBarrier(PeerConnection connection) throws IOException, InterruptedException {
+    long barrier = connection.session.sendBarrier();
+    connection.await(() -> connection.session.hasPassed(barrier) && !connection.writing);
+  }
+
   /** Returns false if the connection has ended, in which case the next one reads everything. */
   private boolean awaitLiveUpdates() {
     try {
-      long barrier = connection.session.sendBarrier();
-      connection.await(() -> connection.session.hasPassed(barrier) && !connection.writing);
+      awaitBarrier(connection);
       return true;
     } catch (IOException closed) {
       return false;

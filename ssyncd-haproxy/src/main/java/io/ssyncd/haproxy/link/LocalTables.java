@@ -84,6 +84,11 @@ public final class LocalTables implements MirroredTables {
    */
   final ClearedEntries cleared = new ClearedEntries();
 
+  final UnmirroredKeys unmirrored = new UnmirroredKeys();
+
+  /** The tables that the current scan need not list. The marks of their entries mean nothing. */
+  private final Set<Scope> provenComplete = new HashSet<>();
+
   private volatile int clearedCount;
   final HaproxyLink link;
   private final SummedTables summed;
@@ -544,6 +549,12 @@ public final class LocalTables implements MirroredTables {
   }
 
   private void removeFromMirror(OpaqueKey key) {
+    unmirrored.add(key);
+    dropFromMirror(key);
+  }
+
+  /** Removes an entry without adding it to the {@link #unmirrored} keys. */
+  void dropFromMirror(OpaqueKey key) {
     TableMirror mirror = mirror(key.scope());
     int before = mirror.size();
     mirror.remove(key);
@@ -639,6 +650,7 @@ public final class LocalTables implements MirroredTables {
 
   private void onCheckStarted() {
     readNumber++;
+    provenComplete.clear();
     shrunk = false;
     cleared.onCheckStarted(config.nowMs());
     mirrors.values().forEach(TableMirror::markAllUnseen);
@@ -657,7 +669,13 @@ public final class LocalTables implements MirroredTables {
     return mirror(key.scope()).markAsSeen(key);
   }
 
+  void onProvenComplete(Scope scope) {
+    provenComplete.add(scope);
+    mirror(scope).verifySentEntries();
+  }
+
   void onReadStarted() {
+    unmirrored.forgetAll();
     onCheckStarted();
     releasingChanges = withheldChanges;
     withheldChanges = false;
@@ -959,6 +977,11 @@ public final class LocalTables implements MirroredTables {
   }
 
   private void forEachUnseen(Consumer<LocalEntry> visitor) {
-    mirrors.values().forEach(mirror -> mirror.forEachUnseen(visitor));
+    mirrors.forEach(
+        (scope, mirror) -> {
+          if (!provenComplete.contains(scope)) {
+            mirror.forEachUnseen(visitor);
+          }
+        });
   }
 }

@@ -12,6 +12,7 @@ import java.nio.ByteBuffer;
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +30,11 @@ public final class TableMirror {
   private final PackedMap entries = new PackedMap(0);
   private final ByteBuffer scratch;
   private byte mark;
+
+  /** No entry has an earlier last use. It spares most calls a pass over the entries. */
+  private long oldestUseMs = Long.MAX_VALUE;
+
+  private boolean mayHaveSentEntries;
 
   /** When HAProxy last reported a use of one of the table's entries. */
   public long lastUseMs;
@@ -49,6 +55,8 @@ public final class TableMirror {
   /** Stores the entry, and marks it as seen. */
   public void put(LocalEntry local) {
     StickEntry entry = local.entry();
+    oldestUseMs = Math.min(oldestUseMs, entry.usedMs());
+    mayHaveSentEntries |= local.origin() == LocalEntry.Origin.SENT;
     RecordCodec.writeKey(entry.key(), scratch.clear());
     scratch.put(mark).put((byte) ORIGINS.indexOf(local.origin())).putLong(entry.usedMs());
     Varint.write(Integer.toUnsignedLong(entry.serverId()), scratch);
@@ -100,6 +108,44 @@ public final class TableMirror {
                 PackedKeyMap.unpackKey(definition.scope(), from, at), from, at, cursor.length()));
       }
     }
+  }
+
+  /** Visits the key and the last use of each older entry. The visitor must not write. */
+  public void forEachUsedBefore(long limitMs, ObjLongConsumer<OpaqueKey> visitor) {
+    if (oldestUseMs >= limitMs) {
+      return;
+    }
+    oldestUseMs = Long.MAX_VALUE;
+    PackedMapView.Cursor cursor = entries.copyOnWriteView().cursor();
+    while (cursor.next()) {
+      byte[] from = cursor.bytes();
+      int at = cursor.offset();
+      long usedMs = ByteBuffer.wrap(from).getLong(originOffset(from, at) + 1);
+      oldestUseMs = Math.min(oldestUseMs, usedMs);
+      if (usedMs < limitMs) {
+        visitor.accept(PackedKeyMap.unpackKey(definition.scope(), from, at), usedMs);
+      }
+    }
+  }
+
+  /** Records that HAProxy has every entry that ssyncd has sent. */
+  public void verifySentEntries() {
+    if (!mayHaveSentEntries) {
+      return;
+    }
+    mayHaveSentEntries = false;
+    int sent = ORIGINS.indexOf(LocalEntry.Origin.SENT);
+    PackedMapView.Cursor cursor = entries.copyOnWriteView().cursor();
+    while (cursor.next()) {
+      byte[] from = cursor.bytes();
+      if (from[originOffset(from, cursor.offset())] == sent) {
+        markAsSeen(PackedKeyMap.unpackKey(definition.scope(), from, cursor.offset()));
+      }
+    }
+  }
+
+  private static int originOffset(byte[] from, int at) {
+    return at + 2 + (from[at] & 0xFF);
   }
 
   private LocalEntry unpack(OpaqueKey key, byte[] from, int at, int length) {

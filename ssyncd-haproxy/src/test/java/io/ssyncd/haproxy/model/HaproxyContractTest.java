@@ -18,7 +18,11 @@ import io.ssyncd.testkit.HaproxyProcess;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.SocketAddress;
+import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -40,7 +44,7 @@ class HaproxyContractTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
   abstract static class Contract {
-    private final List<Closeable> connections = new ArrayList<>();
+    final List<Closeable> connections = new ArrayList<>();
 
     abstract MemberRuntime runtime();
 
@@ -59,6 +63,9 @@ class HaproxyContractTest {
 
     /** Sends a request that a rule tracks and then denies. */
     abstract void track(String cookie) throws IOException;
+
+    /** Starts with a request of a client to which the server never responds. */
+    abstract void startWithEndlessRequest() throws IOException;
 
     abstract void stop();
 
@@ -197,6 +204,28 @@ class HaproxyContractTest {
 
       assertThat(peer.barrier()).isEmpty();
       assertThat(peer.read()).containsExactly("finished");
+    }
+
+    @Test
+    void countsAndFindsAnErasedEntry() throws Exception {
+      ScriptedPeer peer = startAndFinishResync(DEFAULT);
+      peer.write("x", "b", 2, Duration.ZERO);
+      peer.blank("x");
+      await(() -> command("show table shop key x").contains(" exp=0 "));
+
+      assertThat(admin().runAll(List.of("show table shop key absent", "show table")))
+          .containsExactly("", "# table: shop, type: string, size:1000, used:1");
+    }
+
+    @Test
+    void countsARequestThatAwaitsItsResponseAsAnEntryAndAsAStream() throws Exception {
+      startWithEndlessRequest();
+
+      await(() -> command("show table").contains("used:1\n"));
+      assertThat(command("show table shop")).doesNotContain("key=");
+      assertThat(command("show stat -1 2 -1"))
+          .startsWith("# pxname,svname,qcur,qmax,scur,smax,slim,stot,")
+          .containsPattern("\nshop,BACKEND,0,0,1,\\d+,\\d+,1,");
     }
 
     @Test
@@ -426,6 +455,12 @@ class HaproxyContractTest {
     }
 
     @Override
+    void startWithEndlessRequest() {
+      start(DEFAULT);
+      haproxy.startEndlessRequest();
+    }
+
+    @Override
     void stop() {
       simulator.close();
     }
@@ -494,6 +529,32 @@ class HaproxyContractTest {
     @Override
     void track(String cookie) throws IOException {
       assertThat(visit(cookie + "; DENY=1")).isEqualTo("none");
+    }
+
+    @Override
+    void startWithEndlessRequest() throws IOException {
+      Path server = haproxy.adminSocket().resolveSibling("silent.sock");
+      Path frontend = server.resolveSibling("endless.sock");
+      connections.add(
+          ServerSocketChannel.open(StandardProtocolFamily.UNIX)
+              .bind(UnixDomainSocketAddress.of(server)));
+      haproxy
+          .configure(
+"""
+frontend endless
+  bind unix@%s
+  default_backend shop
+backend shop
+  timeout server 1m
+  stick-table type string size 1000 peers ssyncd
+  stick on path
+  server a unix@%s
+"""
+                  .formatted(frontend, server))
+          .start();
+      SocketChannel client = SocketChannel.open(UnixDomainSocketAddress.of(frontend));
+      connections.add(client);
+      client.write(StandardCharsets.US_ASCII.encode("GET / HTTP/1.0\r\n\r\n"));
     }
 
     @Override

@@ -125,6 +125,17 @@ final class HaproxyModel {
     return current().visit(cookie);
   }
 
+  /** Starts a request to which the server never responds. */
+  void startEndlessRequest() {
+    current().requests++;
+    current().table.pendingRequests++;
+  }
+
+  /** Returns how often the current process has listed its table on the admin socket. */
+  int listingCount() {
+    return current().listings;
+  }
+
   /** Applies a {@code track-sc} rule, which creates or renews an entry and assigns no server. */
   void track(String cookie) {
     current().table.storeLocal(cookie);

@@ -7,6 +7,8 @@ import io.ssyncd.haproxy.model.SimulatedSockets.Connection;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
+import java.util.Collection;
+import java.util.List;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -17,6 +19,7 @@ import java.util.regex.Pattern;
  */
 final class ModelAdminSession implements SimulatedSockets.Handler {
   private static final Pattern CLEAR_KEY = Pattern.compile("clear table " + TABLE + " key (\\S+)");
+  private static final String SHOW_KEY = "show table " + TABLE + " key ";
   private static final Pattern SET_TAG =
       Pattern.compile("set table " + TABLE + " key (\\S+) data\\.gpt0 (\\d+)");
 
@@ -46,6 +49,10 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
   }
 
   static String run(ModelProcess process, String command) {
+    if (command.startsWith(SHOW_KEY)) {
+      ModelTable.Entry entry = process.table.get(command.substring(SHOW_KEY.length()));
+      return entry == null ? "" : showEntries(process.table, List.of(entry));
+    }
     return switch (command) {
       case "prompt", "set severity-output none", "experimental-mode on" -> "";
       case "show cli level" -> "admin\n";
@@ -54,7 +61,13 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
       case "show servers state" -> showServers(process);
       case "show env HAPROXY_CFGFILES" -> "Variable not found\n";
       case "show table" -> tableHeader(process.table);
-      case "show table " + TABLE -> showEntries(process.table);
+      case "show table " + TABLE -> {
+        process.listings++;
+        yield showEntries(process.table, process.table.entries());
+      }
+      case "show stat -1 2 -1" ->
+          "# pxname,svname,qcur,qmax,scur,smax,slim,stot,\n%s,BACKEND,0,0,%s,0,0,%s,\n"
+              .formatted(TABLE, process.table.pendingRequests, process.requests);
       case "get var proc.ssyncd_filled" ->
           process.filled ? "proc.ssyncd_filled: type=sint value=<1>\n" : "Variable not found.\n";
       default -> {
@@ -120,12 +133,12 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
 
   private static String tableHeader(ModelTable table) {
     return "# table: %s, type: string, size:%s, used:%s\n"
-        .formatted(TABLE, table.size, table.entries().size());
+        .formatted(TABLE, table.size, table.used());
   }
 
-  private static String showEntries(ModelTable table) {
+  private static String showEntries(ModelTable table, Collection<ModelTable.Entry> entries) {
     StringBuilder output = new StringBuilder(tableHeader(table));
-    for (ModelTable.Entry entry : table.entries()) {
+    for (ModelTable.Entry entry : entries) {
       output.append(
           "0x1: key=%s use=0 exp=%s server_id=%s gpt0=%s server_key=%s\n"
               .formatted(

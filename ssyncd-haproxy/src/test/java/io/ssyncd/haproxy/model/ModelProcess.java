@@ -33,6 +33,8 @@ final class ModelProcess {
   boolean transferStarted;
   boolean transferComplete;
   boolean stopping;
+  long requests;
+  int listings;
 
   /** The variable {@code proc.ssyncd_filled}. */
   boolean filled;
@@ -79,6 +81,7 @@ final class ModelProcess {
   }
 
   String visit(String cookie) {
+    requests++;
     ModelTable.Entry entry = table.storeLocal(cookie);
     String server = serverOf(entry);
     entry.serverName =

@@ -37,6 +37,9 @@ final class ModelTable {
   final int size;
   final int expireMs;
 
+  /** The requests that await their response. A stick rule has allocated an entry for each. */
+  int pendingRequests;
+
   private final LongSupplier nowMs;
   private final Map<String, Entry> byKey = new TreeMap<>();
   private final NavigableMap<Long, Entry> byUpdate = new TreeMap<>();
@@ -58,6 +61,11 @@ final class ModelTable {
   @Nullable Entry get(String key) {
     removeExpired();
     return byKey.get(key);
+  }
+
+  int used() {
+    removeExpired();
+    return byKey.size() + pendingRequests;
   }
 
   Collection<Entry> entries() {

@@ -38,7 +38,11 @@ class SimulatedEndpointTest {
   private static final Duration EXPIRE = Duration.ofMinutes(3);
   private static final Duration TIMEOUT = Duration.ofSeconds(20);
 
+  /** Just exceeds the time between two key scans of 7,500 entries. */
+  private static final Duration SCAN_INTERVAL = Duration.ofMillis(4500);
+
   private final Site site = new Site();
+  private int writtenMutations;
 
   /** Balancers that share one in-memory replicated state. */
   private static final class Site implements AutoCloseable {
@@ -288,6 +292,98 @@ class SimulatedEndpointTest {
 
     site.await(() -> site.recordCount() == 5999);
     assertThat(leader.link().fullReadCount()).isEqualTo(fullReads);
+  }
+
+  @Test
+  void countsInsteadOfListingWhileEntriesAreAddedAndExpire() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    Site.Balancer standby = site.new Balancer("a", "b");
+    standby.sync();
+    addClientsFor(EXPIRE, leader, standby);
+    int listings = leader.haproxy.listingCount() + standby.haproxy.listingCount();
+    long reads = leader.link().fullReadCount() + standby.link().fullReadCount();
+
+    addClientsFor(Duration.ofSeconds(30), leader, standby);
+
+    // Each balancer may have reached its rare unconditional listing.
+    assertThat(leader.haproxy.listingCount() + standby.haproxy.listingCount())
+        .isLessThanOrEqualTo(listings + 2);
+    assertThat(leader.link().fullReadCount() + standby.link().fullReadCount()).isEqualTo(reads);
+    assertThat(standby.link().tables().size()).isBetween(7000, 7500);
+
+    leader.haproxy.visit("cleared");
+    addClientsFor(Duration.ofSeconds(1), leader, standby);
+    assertThat(standby.haproxy.serverOf("cleared")).isNotNull();
+    leader.haproxy.command("clear table shop key cleared");
+    addClientsFor(SCAN_INTERVAL, leader, standby);
+    assertThat(standby.haproxy.serverOf("cleared")).isNull();
+  }
+
+  /** Adds 40 clients a second, and writes the standby after every tenth. */
+  private void addClientsFor(Duration duration, Site.Balancer leader, Site.Balancer standby)
+      throws Exception {
+    Duration pause = Duration.ofMillis(25);
+    for (int i = 1; i <= duration.dividedBy(pause); i++) {
+      leader.haproxy.visit("at" + site.simulator.nanos());
+      site.simulator.runFor(pause);
+      if (i % 10 == 0) {
+        writeNewMutationsTo(standby);
+      }
+    }
+  }
+
+  private void writeNewMutationsTo(Site.Balancer standby) throws Exception {
+    List<Mutation> all = List.copyOf(site.cluster.acceptedMutations());
+    standby.endpoint.sink().changed(all.subList(writtenMutations, all.size()));
+    writtenMutations = all.size();
+    standby.sync();
+  }
+
+  @Test
+  void findsADeletionThatAnInsertionMasks() throws Exception {
+    Site.Balancer leader = leaderThatSkipsListings();
+
+    leader.haproxy.command("clear table shop key client7");
+    leader.haproxy.visit("new");
+    site.simulator.runFor(SCAN_INTERVAL);
+
+    assertThat(site.cluster.acceptedMutations())
+        .filteredOn(Mutation.Delete.class::isInstance)
+        .hasSize(1);
+  }
+
+  @Test
+  void findsADeletionThatAPendingRequestMasks() throws Exception {
+    Site.Balancer leader = leaderThatSkipsListings();
+
+    leader.haproxy.command("clear table shop key client7");
+    leader.haproxy.startEndlessRequest();
+    site.simulator.runFor(SCAN_INTERVAL);
+
+    assertThat(site.recordCount()).isEqualTo(5999);
+  }
+
+  @Test
+  void findsALossThatAnErasedEntryMasks() throws Exception {
+    Site.Balancer leader = leaderThatSkipsListings();
+    Site.Balancer standby = site.new Balancer("a", "b");
+    writeNewMutationsTo(standby);
+    leader.haproxy.command("clear table shop key client7");
+    site.simulator.runFor(TIMEOUT);
+
+    writeNewMutationsTo(standby);
+    standby.haproxy.command("clear table shop key client8");
+    site.simulator.runFor(SCAN_INTERVAL);
+
+    assertThat(standby.link().tables().tablesWithLostEntries()).isNotEmpty();
+  }
+
+  private Site.Balancer leaderThatSkipsListings() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    leader.populate(6000);
+    site.simulator.runFor(TIMEOUT);
+    assertThat(leader.haproxy.listingCount()).isOne();
+    return leader;
   }
 
   @Test
