@@ -39,6 +39,8 @@ final class StickTableWrite {
   /** Larger tables are sorted by whole seconds, which keeps most accesses sequential. */
   private static final int MAX_RECORDS_FOR_EXACT_ORDER = 100_000;
 
+  private static final int AGE_GROUPS = 8;
+
   /**
    * The parameters that all tables of a write share.
    *
@@ -78,6 +80,7 @@ final class StickTableWrite {
   /** Caches the servers' local IDs for one chunk of entries. */
   private final Map<Bytes, Integer> serverIds = new HashMap<>();
 
+  private boolean foundUnverified;
   private boolean checkedForEvictions;
   private long steps;
   private long nowMs;
@@ -167,12 +170,18 @@ final class StickTableWrite {
       count++;
     }
     Arrays.sort(oldestFirst);
-    int firstThatFits = count - haproxy.tables().sizeLimit(scope);
+    int sizeLimit = haproxy.tables().sizeLimit(scope);
+    int firstThatFits = count - sizeLimit;
+    int[] order = chooseOrder();
     for (int i = 0; i < count; i++) {
       step();
-      int index = (int) oldestFirst[i];
+      int index = order[i];
       if (write(records.get(index), i >= firstThatFits)) {
         (i >= firstThatFits ? sent : skipped).set(index);
+        if (i == Math.max(0, firstThatFits) + ENTRIES_PER_CHUNK) {
+          // The first chunk has shown how large the entries are.
+          haproxy.tables().mirror(scope).reserve(Math.min(count, sizeLimit));
+        }
       }
     }
     eraseAllDeleted(changedKeys);
@@ -180,6 +189,29 @@ final class StickTableWrite {
       step();
       eraseIfStale(localKeys.next());
     }
+  }
+
+  /**
+   * Returns the records' indexes in the order in which to write them. A large table that has room
+   * gets them in a few age groups, oldest group first. Within a group they keep the order of the
+   * replica, which the mirror shares, so that most accesses hit the CPU's cache.
+   */
+  private int[] chooseOrder() {
+    int[] order = new int[oldestFirst.length];
+    Arrays.setAll(order, i -> (int) oldestFirst[i]);
+    if (order.length > MAX_RECORDS_FOR_EXACT_ORDER
+        && hasRoomFor(Math.max(order.length, haproxy.entryCount(scope)))) {
+      int groupSize = order.length / AGE_GROUPS + 1;
+      for (int from = 0; from < order.length; from += groupSize) {
+        Arrays.sort(order, from, Math.min(order.length, from + groupSize));
+      }
+    }
+    return order;
+  }
+
+  private boolean hasRoomFor(long entries) {
+    LocalTables tables = haproxy.tables();
+    return tables.sizeLimit(scope) < Integer.MAX_VALUE && !tables.mayEvict(scope, entries);
   }
 
   private void eraseIfStale(OpaqueKey key) throws IOException, InterruptedException {
@@ -236,6 +268,7 @@ final class StickTableWrite {
       needed = local.entry().withServerId(0).withUsedMs(usedMs);
     }
     if (needed == null || (local == null && isDeleted(record))) {
+      foundUnverified |= local != null && local.origin() == LocalEntry.Origin.SENT;
       tally.unchanged(1);
       return false;
     }
@@ -249,9 +282,9 @@ final class StickTableWrite {
       return false;
     }
     if (merged) {
-      haproxy.putMerged(withLocalServerId(needed), nowMs);
+      haproxy.putMerged(withLocalServerId(needed, local), local, nowMs);
     } else {
-      put(needed);
+      put(needed, local);
     }
     return true;
   }
@@ -260,8 +293,8 @@ final class StickTableWrite {
       StickEntry replicated, @Nullable LocalEntry local) {
     ProvisionalEntries provisional = haproxy.tables().provisionalEntries();
     return local == null
+            || local.isWrittenBySsyncd()
             || !provisional.start().awaitsRestore()
-            || local.lastUse().equals(Staleness.Use.RESTORED)
             || isRevertedByOperator(local)
         ? null
         : provisional.merge(local.entry(), replicated, context.monitor()::hasDownServer);
@@ -296,17 +329,21 @@ final class StickTableWrite {
     return id != 0 && id != entry.serverId();
   }
 
-  private void put(StickEntry entry) throws IOException, InterruptedException {
-    haproxy.put(withLocalServerId(entry), nowMs);
+  private void put(StickEntry entry, @Nullable LocalEntry local)
+      throws IOException, InterruptedException {
+    haproxy.put(withLocalServerId(entry, local), local, nowMs);
   }
 
-  private StickEntry withLocalServerId(StickEntry entry) throws IOException {
+  private StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local)
+      throws IOException {
     int id = entry.serverId();
     if (id == 0) {
       id = serverIdOf(entry);
     }
-    LocalEntry local = id == 0 && entry.hasServer() ? haproxy.get(entry.key()) : null;
-    if (local != null && local.entry().server().equals(entry.server())) {
+    if (id == 0
+        && entry.hasServer()
+        && local != null
+        && local.entry().server().equals(entry.server())) {
       id = local.entry().serverId();
     }
     return entry.withServerId(id);
@@ -356,7 +393,8 @@ final class StickTableWrite {
   }
 
   boolean needsReadBack() {
-    return !sent.isEmpty();
+    // An interrupted first write may have sent all entries without reading them back.
+    return !sent.isEmpty() || (foundUnverified && !haproxy.tables().isWritten());
   }
 
   /**
@@ -408,12 +446,9 @@ final class StickTableWrite {
    * table with room has lost its missing records to {@code clear table}, so it gets only those.
    */
   boolean rewriteNewestIfDisplaced() throws IOException, InterruptedException, FencedException {
-    LocalTables tables = haproxy.tables();
     boolean hasRoom =
-        tables.sizeLimit(scope) < Integer.MAX_VALUE
-            && !tables.mayEvict(
-                scope,
-                (long) haproxy.entryCount(scope) + missing.cardinality() + skipped.cardinality());
+        hasRoomFor(
+            (long) haproxy.entryCount(scope) + missing.cardinality() + skipped.cardinality());
     int first = hasRoom ? 0 : Math.max(0, oldestFirst.length - haproxy.entryCount(scope));
     long displaced =
         Arrays.stream(oldestFirst, first, oldestFirst.length)
@@ -430,9 +465,9 @@ final class StickTableWrite {
         LocalEntry local = haproxy.get(entry.key());
         StickEntry needed = convertIfNeeded(entry, local, /* replacePlaceholder= */ true);
         if (needed != null) {
-          put(needed);
+          put(needed, local);
         } else if (!hasRoom && local != null && !local.entry().hasUnknownServer()) {
-          put(local.entry());
+          put(local.entry(), local);
         }
       }
     }

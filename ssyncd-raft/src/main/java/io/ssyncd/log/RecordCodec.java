@@ -67,6 +67,14 @@ public final class RecordCodec {
 
   /** Returns the encoded key, which is also the prefix of the encoded record. */
   public static byte[] key(SessionKey key) {
+    if (key instanceof OpaqueKey opaque) {
+      // Every lookup comes here, and a ByteBuffer costs more than the copy.
+      byte[] raw = opaque.key().toArray();
+      byte[] encoded = new byte[1 + raw.length];
+      encoded[0] = (byte) raw.length;
+      System.arraycopy(raw, 0, encoded, 1, raw.length);
+      return encoded;
+    }
     ByteBuffer bytes = ByteBuffer.allocate(keySize(key));
     writeKey(key, bytes);
     return bytes.array();

@@ -37,7 +37,7 @@ public final class Bytes implements Comparable<Bytes> {
 
   /** Returns a byte string with a copy of {@code bytes}. */
   public static Bytes of(byte... bytes) {
-    return bytes.length == 0 ? EMPTY : new Bytes(bytes.clone());
+    return bytes.length == 0 ? EMPTY : new Bytes(copy(bytes));
   }
 
   /** Returns a byte string with a copy of {@code length} bytes, starting at {@code offset}. */
@@ -72,7 +72,14 @@ public final class Bytes implements Comparable<Bytes> {
 
   /** Returns a copy of the bytes. */
   public byte[] toArray() {
-    return bytes.clone();
+    return copy(bytes);
+  }
+
+  /** Avoids {@code clone}, which calls into the JVM unless the optimising compiler is used. */
+  private static byte[] copy(byte[] from) {
+    byte[] copy = new byte[from.length];
+    System.arraycopy(from, 0, copy, 0, from.length);
+    return copy;
   }
 
   /** Appends the bytes to the buffer and advances its position. */

@@ -24,6 +24,7 @@ final class ScopeRecordStore {
   private final PackedMap records;
   private final TargetGroups targets;
   private final PackedMap.RemovalListener removalListener = this::onRecordRemoved;
+  private final PackedMap.RecordDecoder<SessionRecord> decoder;
   private long hashSum;
 
   /**
@@ -33,6 +34,7 @@ final class ScopeRecordStore {
     this.scope = scope;
     this.seed = TableDigest.hashSeedFor(scope);
     this.buffer = buffer;
+    this.decoder = (from, at, length) -> PackedRecordList.decode(scope, from, at, length, null);
     this.targets = new TargetGroups(scope);
     this.records = new PackedMap(RecordCodec.countedAt(scope.kind()));
   }
@@ -95,9 +97,7 @@ final class ScopeRecordStore {
   }
 
   @Nullable SessionRecord get(SessionKey key) {
-    return records.get(
-        RecordCodec.key(key),
-        (from, at, length) -> PackedRecordList.decode(scope, from, at, length, null));
+    return records.get(RecordCodec.key(key), decoder);
   }
 
   Scope scope() {

@@ -695,7 +695,12 @@ public final class LocalTables implements MirroredTables {
     }
     cleared.onListed(entry.key());
     LocalEntry before = mirror.get(entry.key());
-    List<StickEntry> old = replaced.versionsOf(entry.key(), entry.serverId());
+    boolean confirmed = before != null && isConfirmedBy(before.entry(), entry);
+    // A transfer has done no harm to an entry that is as expected, so a read-back skips the lookup.
+    List<StickEntry> old =
+        before != null && confirmed && before.entry().serverId() == entry.serverId()
+            ? List.of()
+            : replaced.versionsOf(entry.key(), entry.serverId());
     boolean misnamed =
         before != null && mayBeEchoed(before, entry.serverId())
             ? before.origin() == LocalEntry.Origin.SUSPECT || hasOtherServer(before.entry(), entry)
@@ -713,7 +718,7 @@ public final class LocalTables implements MirroredTables {
       lateTransfer = LateTransfer.PENDING;
     }
     LocalEntry now;
-    if (before != null && isConfirmedBy(before.entry(), entry)) {
+    if (before != null && confirmed) {
       LocalEntry.Origin origin = before.origin();
       if (origin == LocalEntry.Origin.SENT) {
         origin = LocalEntry.Origin.VERIFIED;

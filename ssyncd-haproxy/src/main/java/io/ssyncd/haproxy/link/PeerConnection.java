@@ -100,8 +100,8 @@ final class PeerConnection {
   /** Whether the link's thread is not watching the socket. */
   private volatile boolean pausing;
 
-  /** The failure of {@link #pollUpdates}, which the link's thread must throw. */
-  private @Nullable Exception pollFailure;
+  /** A failure of another thread's I/O, which the link's thread must throw. */
+  private @Nullable Exception deferredFailure;
 
   private long lastPauseNanos;
   private long lastUpdateNanos;
@@ -169,7 +169,7 @@ final class PeerConnection {
     lock.lock();
     try {
       long readsBefore = session.completedReads();
-      rethrowPollFailure();
+      rethrowDeferredFailure();
       detectPause();
       pausing = false;
       if (!session.isReady()) {
@@ -247,7 +247,9 @@ final class PeerConnection {
     }
   }
 
-  /** Sends what fits into the socket's buffer, and returns whether anything remains. */
+  /**
+   * Sends what fits into the socket's buffer, and returns whether anything remains. Needs the lock.
+   */
   private boolean send() throws IOException {
     socket.send(session.encoder.pending());
     boolean more = session.writePending();
@@ -277,23 +279,33 @@ final class PeerConnection {
       return;
     }
     try {
-      if (pausing && !closed && pollFailure == null && !writing && !session.isReading()) {
+      if (pausing && !closed && deferredFailure == null && !writing && !session.isReading()) {
         detectPause();
         receive();
       }
     } catch (IOException | RuntimeException e) {
-      pollFailure = e;
+      deferredFailure = e;
       wakeUp();
     } finally {
       lock.unlock();
     }
   }
 
-  private void rethrowPollFailure() throws IOException {
-    if (pollFailure instanceof IOException failure) {
+  /** Spares a long write a switch to the link's thread for each buffer. Needs the lock. */
+  void sendWhatFits() {
+    try {
+      socket.send(session.encoder.pending());
+    } catch (IOException e) {
+      deferredFailure = e;
+      wakeUp();
+    }
+  }
+
+  private void rethrowDeferredFailure() throws IOException {
+    if (deferredFailure instanceof IOException failure) {
       throw failure;
     }
-    if (pollFailure instanceof RuntimeException bug) {
+    if (deferredFailure instanceof RuntimeException bug) {
       throw bug;
     }
   }
@@ -305,7 +317,7 @@ final class PeerConnection {
    */
   boolean acceptsWriteAtOnce() {
     return !closed
-        && pollFailure == null
+        && deferredFailure == null
         && !writing
         && silentTicks <= 1
         && session.isReady()

@@ -115,7 +115,10 @@ final class PeerSession implements PeerDecoder.Listener {
   }
 
   long nanosUntilNextRead(long nowNanos) {
-    long interval = readIntervalNanos(mayBeReloading || tables.hasShrunk() ? 0 : entriesInLastRead);
+    // A handover can interrupt a refill. A read of the first part would then delay the rest.
+    boolean refilling = tables.startedEmpty && !tables.isWritten();
+    long entries = refilling ? Math.max(entriesInLastRead, tables.size()) : entriesInLastRead;
+    long interval = readIntervalNanos(mayBeReloading || tables.hasShrunk() ? 0 : entries);
     if (tables.isTransferPending()) {
       long poll = RELOAD_POLL_NANOS + entriesInLastRead * STALL_POLL_NANOS_PER_ENTRY;
       interval = hasTransferEnded() ? 0 : Math.min(interval, poll);

@@ -136,21 +136,24 @@ public final class PeerWriter implements AutoCloseable {
   /**
    * Sends an entry that has the local table's layout.
    *
+   * @param before the result of {@link #get} for the entry's key
    * @param nowMs the current time, from which the entry's remaining lifetime is calculated
    */
-  public void put(StickEntry entry, long nowMs) throws IOException, InterruptedException {
-    put(entry, nowMs, LocalEntry.Origin.SENT);
+  public void put(StickEntry entry, @Nullable LocalEntry before, long nowMs)
+      throws IOException, InterruptedException {
+    put(entry, before, nowMs, LocalEntry.Origin.SENT);
   }
 
   /** Like {@link #put}, for an entry with data of local clients that must still be replicated. */
-  public void putMerged(StickEntry entry, long nowMs) throws IOException, InterruptedException {
-    put(entry, nowMs, LocalEntry.Origin.LIVE);
+  public void putMerged(StickEntry entry, @Nullable LocalEntry before, long nowMs)
+      throws IOException, InterruptedException {
+    put(entry, before, nowMs, LocalEntry.Origin.LIVE);
   }
 
-  private void put(StickEntry entry, long nowMs, LocalEntry.Origin origin)
+  private void put(
+      StickEntry entry, @Nullable LocalEntry before, long nowMs, LocalEntry.Origin origin)
       throws IOException, InterruptedException {
     TableMirror mirror = tables().mirror(entry.key().scope());
-    LocalEntry before = mirror.get(entry.key());
     session.encoder.replace(
         mirror.definition, before == null ? null : before.entry(), entry, nowMs);
     tables().put(mirror, new LocalEntry(entry, origin));
@@ -218,6 +221,7 @@ public final class PeerWriter implements AutoCloseable {
       tables().onWrittenDuringRead(key);
     }
     if (!session.encoder.hasSpace()) {
+      connection.sendWhatFits();
       await(session.encoder::hasSpace);
     }
   }

@@ -241,7 +241,7 @@ public final class PeerDecoder {
       TableLayout layout, ByteBuffer body, long nowMs, long[] values) {
     ServerField server = new ServerField(0, NO_SLOT, null);
     int serverId = 0;
-    for (TableLayout.Field field : layout.fields) {
+    for (TableLayout.Field field : layout.fieldArray) {
       if (field.type() == DataType.SERVER_KEY) {
         server = readServer(serverId, body);
       }

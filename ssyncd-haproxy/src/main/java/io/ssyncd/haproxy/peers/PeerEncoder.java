@@ -67,7 +67,7 @@ public final class PeerEncoder {
     }
     body.put(key, 1, key.length - 1);
     long[] values = entry.values;
-    for (TableLayout.Field field : layout.fields) {
+    for (TableLayout.Field field : layout.fieldArray) {
       if (field.type() == DataType.SERVER_KEY) {
         writeServer(entry.server());
       }
@@ -119,7 +119,7 @@ public final class PeerEncoder {
       StickEntryCodec.writeServer(server, serverField);
     }
     Varint.write(serverField.position(), body);
-    body.put(serverField.flip());
+    body.put(serverField.array(), 0, serverField.position());
   }
 
   private void select(TableDefinition table) {
@@ -136,7 +136,7 @@ public final class PeerEncoder {
 
   private void endMessage(int code) {
     Varint.write(body.position(), pending.putShort((short) code));
-    pending.put(body.flip());
+    pending.put(body.array(), 0, body.position());
     body.clear();
   }
 }

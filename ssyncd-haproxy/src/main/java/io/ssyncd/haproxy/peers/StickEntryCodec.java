@@ -87,7 +87,7 @@ public final class StickEntryCodec {
 
   public static void writeValues(StickEntry entry, ByteBuffer to) {
     long[] values = entry.values;
-    for (TableLayout.Field field : entry.layout().fields) {
+    for (TableLayout.Field field : entry.layout().fieldArray) {
       for (int i = field.offset(); i < field.end(); i += field.type().width()) {
         if (field.type().isRate()) {
           long ageMs = values[i] == 0 ? 0 : entry.usedMs() - values[i];
@@ -106,7 +106,7 @@ public final class StickEntryCodec {
       OpaqueKey key, TableLayout layout, long usedMs, ByteBuffer from) {
     Bytes server = readServer(from);
     long[] values = new long[layout.valueCount];
-    for (TableLayout.Field field : layout.fields) {
+    for (TableLayout.Field field : layout.fieldArray) {
       for (int i = field.offset(); i < field.end(); i += field.type().width()) {
         long number = Varint.read(from);
         if (field.type().isRate()) {

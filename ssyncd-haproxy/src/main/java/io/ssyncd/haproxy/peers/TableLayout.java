@@ -22,6 +22,10 @@ public final class TableLayout {
   final int keySize;
 
   public final List<Field> fields;
+
+  /** The same fields for the codecs, where an iterator for each entry is too slow. */
+  final Field[] fieldArray;
+
   public final int valueCount;
   public final boolean storesServer;
 
@@ -62,6 +66,7 @@ public final class TableLayout {
     expireMs = Varint.read(from, 0, Integer.MAX_VALUE, "the expiry time");
     int parametersAt = from.position();
     fields = readFields(bits, from);
+    fieldArray = fields.toArray(Field[]::new);
     valueCount = fields.isEmpty() ? 0 : fields.get(fields.size() - 1).end();
     storesServer = (bits & (1L << DataType.SERVER_KEY.bit)) != 0;
 
@@ -94,8 +99,11 @@ public final class TableLayout {
 
   /** Skips this layout if the buffer continues with it, and returns whether it did. */
   public boolean skipIfNext(ByteBuffer from) {
-    for (int i = 0; i < encoded.length(); i++) {
-      if (i >= from.remaining() || from.get(from.position() + i) != encoded.at(i)) {
+    if (from.remaining() < encoded.length()) {
+      return false;
+    }
+    for (int i = 0, start = from.position(); i < encoded.length(); i++) {
+      if (from.get(start + i) != encoded.at(i)) {
         return false;
       }
     }

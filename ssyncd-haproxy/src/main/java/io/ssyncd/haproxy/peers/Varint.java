@@ -13,7 +13,7 @@ public final class Varint {
   private Varint() {}
 
   public static void write(long value, ByteBuffer to) {
-    if (Long.compareUnsigned(value, 240) < 0) {
+    if (value >= 0 && value < 240) {
       to.put((byte) value);
       return;
     }

@@ -39,6 +39,9 @@ public final class TableMirror {
   /** When HAProxy last reported a use of one of the table's entries. */
   public long lastUseMs;
 
+  /** Most changes follow a lookup of the same key, whose hash they reuse. */
+  private @Nullable HashedKey lastLookup;
+
   public TableMirror(TableDefinition definition, ByteBuffer scratch) {
     this.definition = definition;
     this.scratch = scratch;
@@ -49,20 +52,55 @@ public final class TableMirror {
   }
 
   public @Nullable LocalEntry get(OpaqueKey key) {
-    return entries.get(RecordCodec.key(key), (from, at, length) -> unpack(key, from, at, length));
+    HashedKey hashed = new HashedKey(key);
+    lastLookup = hashed;
+    return entries.get(hashed.encoded, hashed.hash, hashed);
+  }
+
+  /** A key in its packed form, which also unpacks its entry. Immutable. */
+  private final class HashedKey implements PackedMap.RecordDecoder<LocalEntry> {
+    final OpaqueKey key;
+    final byte[] encoded;
+    final int hash;
+
+    HashedKey(OpaqueKey key) {
+      this.key = key;
+      this.encoded = RecordCodec.key(key);
+      this.hash = entries.hashOf(encoded);
+    }
+
+    @Override
+    public LocalEntry read(byte[] from, int at, int length) {
+      return unpack(key, from, at, length);
+    }
+  }
+
+  /** See {@link PackedMap#reserve}. */
+  public void reserve(int entryCount) {
+    entries.reserve(entryCount);
   }
 
   /** Stores the entry, and marks it as seen. */
+  @SuppressWarnings("EnumOrdinal") // The packed form never leaves this process.
   public void put(LocalEntry local) {
     StickEntry entry = local.entry();
     oldestUseMs = Math.min(oldestUseMs, entry.usedMs());
     mayHaveSentEntries |= local.origin() == LocalEntry.Origin.SENT;
-    RecordCodec.writeKey(entry.key(), scratch.clear());
-    scratch.put(mark).put((byte) ORIGINS.indexOf(local.origin())).putLong(entry.usedMs());
+    HashedKey key = lastLookup;
+    if (key == null || !key.key.equals(entry.key())) {
+      key = new HashedKey(entry.key());
+    }
+    scratch.clear().put(key.encoded);
+    scratch.put(mark).put((byte) local.origin().ordinal()).putLong(entry.usedMs());
     Varint.write(Integer.toUnsignedLong(entry.serverId()), scratch);
     StickEntryCodec.writeServer(entry.server(), scratch);
     StickEntryCodec.writeValues(entry, scratch);
-    entries.put(scratch.array(), scratch.position(), PackedMap.RemovalListener.IGNORE);
+    entries.put(
+        scratch.array(),
+        scratch.position(),
+        key.hash,
+        Long.MAX_VALUE,
+        PackedMap.RemovalListener.IGNORE);
   }
 
   /** Marks an entry as seen without unpacking it, and returns false if there is none. */

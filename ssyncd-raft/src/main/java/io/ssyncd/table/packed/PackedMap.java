@@ -21,6 +21,9 @@ import org.jspecify.annotations.Nullable;
 public final class PackedMap {
   private static final int SEGMENT_BYTES = 2048;
 
+  /** Bounds the waste if the first records of a map are much larger than the others. */
+  private static final int MAX_RESERVED_RECORD_BYTES = 128;
+
   private final int keyPrefixBytes;
   private final KeyHasher hash;
   private byte[][] segments;
@@ -102,12 +105,18 @@ public final class PackedMap {
 
   /** Like {@link #put(byte[], int, RemovalListener)}, for a record that has a deadline. */
   public boolean put(byte[] record, int length, long deadline, RemovalListener removalListener) {
-    int keyLength = keyPrefixBytes + 1 + (record[keyPrefixBytes] & 0xFF);
-    int keyHash = (int) hash.hash(record, 0, keyLength);
+    return put(record, length, hashOf(record), deadline, removalListener);
+  }
+
+  /** Stores a record whose {@link #hashOf hash} the caller knows from a lookup. */
+  public boolean put(
+      byte[] record, int length, int keyHash, long deadline, RemovalListener removalListener) {
+    int keyLength = keyLength(record);
     int segmentIndex = segmentIndex(keyHash);
     byte[] segment = segments[segmentIndex];
     earliestDeadlines[segmentIndex] = Math.min(earliestDeadlines[segmentIndex], deadline);
     int found = PackedSegment.find(segment, keyHash, record, keyLength);
+    long bytesBefore = bytes;
     if (found < 0) {
       segments[segmentIndex] =
           PackedSegment.add(copySegmentIfSharedWithView(segment), keyHash, record, 0, length);
@@ -122,8 +131,46 @@ public final class PackedMap {
           PackedSegment.replace(copySegmentIfSharedWithView(segment), found, record, length);
       bytes += length - before;
     }
-    splitOrMergeSegmentIfNeeded();
+    if (bytes > bytesBefore) {
+      splitSegmentIfNeeded();
+    } else if (bytes < bytesBefore) {
+      mergeSegmentIfNeeded();
+    }
     return true;
+  }
+
+  /** Returns the hash of the key with which the array starts. */
+  public int hashOf(byte[] keyOrRecord) {
+    return (int) hash.hash(keyOrRecord, 0, keyLength(keyOrRecord));
+  }
+
+  private int keyLength(byte[] keyOrRecord) {
+    return keyPrefixBytes + 1 + (keyOrRecord[keyPrefixBytes] & 0xFF);
+  }
+
+  /**
+   * Makes space for the given number of records in all, if they are as large as the present ones. A
+   * map that grows record by record copies each of them more than ten times. Removals release
+   * unused space.
+   */
+  public void reserve(int records) {
+    if (size == 0 || records / 2 <= size) {
+      return;
+    }
+    long expectedBytes = Math.min(bytes / size, MAX_RESERVED_RECORD_BYTES) * records;
+    // With a power of two, all segments receive the same share of the records.
+    long wanted = Long.highestOneBit(Math.min(records, 2 * expectedBytes / SEGMENT_BYTES));
+    if (wanted <= segmentCount) {
+      return;
+    }
+    while (segmentCount < wanted) {
+      splitNextSegment();
+    }
+    for (int i = 0; i < segmentCount; i++) {
+      segments[i] =
+          PackedSegment.reserve(
+              segments[i], records / segmentCount, (int) (expectedBytes / segmentCount));
+    }
   }
 
   /**
@@ -145,7 +192,7 @@ public final class PackedMap {
     segments[segmentIndex] = PackedSegment.remove(copySegmentIfSharedWithView(segment), found);
     size--;
     bytes -= length;
-    splitOrMergeSegmentIfNeeded();
+    mergeSegmentIfNeeded();
     return true;
   }
 
@@ -153,7 +200,11 @@ public final class PackedMap {
    * Returns the record with the given key, decoded by {@code decoder}, or null if there is none.
    */
   public <T> @Nullable T get(byte[] key, RecordDecoder<T> decoder) {
-    int keyHash = (int) hash.hash(key, 0, key.length);
+    return get(key, hashOf(key), decoder);
+  }
+
+  /** Looks up a key whose {@link #hashOf hash} the caller knows. */
+  public <T> @Nullable T get(byte[] key, int keyHash, RecordDecoder<T> decoder) {
     byte[] segment = segments[segmentIndex(keyHash)];
     int found = PackedSegment.find(segment, keyHash, key, key.length);
     return found < 0
@@ -229,13 +280,18 @@ public final class PackedMap {
   }
 
   /**
-   * Splits one segment if the segments have become too large on average, or merges two if they have
-   * become too small. Does not split if there would then be more segments than records.
+   * Splits one segment if the segments have become too large on average. Does not split if there
+   * would then be more segments than records.
    */
-  private void splitOrMergeSegmentIfNeeded() {
+  private void splitSegmentIfNeeded() {
     if (bytes > (long) segmentCount * SEGMENT_BYTES && segmentCount < size) {
       splitNextSegment();
-    } else if (bytes < (long) segmentCount * (SEGMENT_BYTES / 2) && segmentCount > 1) {
+    }
+  }
+
+  /** Merges two segments if the segments have become too small on average. */
+  private void mergeSegmentIfNeeded() {
+    if (bytes < (long) segmentCount * (SEGMENT_BYTES / 2) && segmentCount > 1) {
       mergeLastSegment();
     }
   }

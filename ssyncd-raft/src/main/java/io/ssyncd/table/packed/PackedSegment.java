@@ -72,7 +72,8 @@ final class PackedSegment {
    * Any later view may share the segment; see {@link PackedMap#copyOnWriteView}.
    */
   static long copyOnWriteGeneration(byte[] segment) {
-    return (long) LONG.get(segment, 0);
+    return Integer.toUnsignedLong(readInt(segment, 0))
+        | (long) readInt(segment, Integer.BYTES) << 32;
   }
 
   static byte[] copy(byte[] segment, long copyOnWriteGeneration) {
@@ -122,8 +123,8 @@ final class PackedSegment {
     // Compare one byte first, which is faster than assembling each hash.
     // The low bits of the hash select the segment, so the highest byte differs most often.
     byte highByte = (byte) (hash >>> 24);
-    for (int i = 0; i < count; i++) {
-      if (segment[SLOTS_AT + i * SLOT_BYTES + Integer.BYTES - 1] == highByte
+    for (int i = 0, at = SLOTS_AT + Integer.BYTES - 1; i < count; i++, at += SLOT_BYTES) {
+      if (segment[at] == highByte
           && keyHashAt(segment, i) == hash
           && recordStartsWith(segment, i, key, keyLength)) {
         return i;
@@ -156,6 +157,13 @@ final class PackedSegment {
     writeInt(to, COUNT_AT, count + 1);
     System.arraycopy(source, sourceOffset, to, to.length - end, length);
     return to;
+  }
+
+  /** Returns a segment with the same records that has space for at least the given ones in all. */
+  static byte[] reserve(byte[] segment, int recordCount, int totalRecordBytes) {
+    return requiredBytes(recordCount, totalRecordBytes) <= segment.length
+        ? segment
+        : resizeToFit(segment, recordCount, totalRecordBytes);
   }
 
   static byte[] replace(byte[] segment, int recordIndex, byte[] newRecord, int length) {

@@ -64,6 +64,9 @@ class PackedMapTest {
         if (generator.nextInt(400) == 0) {
           views.put(map.copyOnWriteView(), new HashMap<>(model));
         }
+        if (i % 500 == 20) {
+          map.reserve(4 * KEYS);
+        }
       }
       assertMatchesModel(map);
     }
