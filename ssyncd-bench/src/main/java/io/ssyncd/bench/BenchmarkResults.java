@@ -19,6 +19,10 @@ final class BenchmarkResults {
     System.err.println("bench:   " + name + " " + roundForReport(value));
   }
 
+  List<String> names() {
+    return List.copyOf(values.keySet());
+  }
+
   /** Returns the median of the named measurement, or NaN if it has no values. */
   double median(String measurementName) {
     List<Double> sorted =

@@ -5,190 +5,198 @@ import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Measures what ssyncd costs to run, beside etcd and HAProxy peers. One ssyncd cluster per table
- * size and one cluster of each other product run throughout. No client watches or polls a member
- * while its CPU time is counted.
+ * Measures what ssyncd costs to run with real HAProxys, beside an earlier release, etcd and plain
+ * peers. Each product's cluster starts once. docs/internals/benchmark.md describes the phases.
  *
- * <p>Results are named {@code CLUSTER.PHASE.FIELD}, such as {@code
- * ssyncd25000.busy.leaderCpuPercent}; {@link UsageWindow} describes the fields and {@link
- * CostSummary} the ratios. Each phase runs all its rounds before the next begins:
+ * <p>Results are named {@code PRODUCT.PHASE.FIELD}, such as {@code ssyncd.busy.leaderCpuPercent}.
+ * {@link UsageWindow} describes most fields, and {@link CostSummary} the ratios. The others are:
  *
- * <ol>
- *   <li>{@code slow}: 20 new sessions per second, in all ssyncd clusters at once.
- *   <li>{@code idle}: no load, measured in all clusters at once.
- *   <li>{@code busy}: 1,000 new records per second, in one cluster at a time. HAProxy's leader also
- *       handles one HTTP request per record.
- *   <li>{@code loss}: the same load, with the {@link LossWindowProbe}.
- * </ol>
- *
- * <p>If the property {@code ssyncd.bench.from} names an earlier release, that release replaces the
- * other products. It gets one cluster per size, such as {@code ssyncd25000Baseline}.
- *
- * <p>The load enlarges the tables, so the quiet phases come first. The field {@code sessions} is
- * the table's size at the start of a {@code busy} or {@code loss} round.
- *
- * <p>In the first three phases, five rounds cover each second of a minute equally often, so the
- * means give timers of 10, 20, 30 and 60 s their true weight. A quiet window lasts 36 s, so work
- * that runs once a minute falls into three of five windows and also shows in the median.
+ * <ul>
+ *   <li>{@code perSecond}: the entries per second, until all HAProxys have them.
+ *   <li>{@code secondsUntilQuiet}: the duration of a refill including its background work.
+ *   <li>{@code entries}: the table's size after the round.
+ * </ul>
  */
 final class CostBenchmark {
-  private static final int BUSY_RATE = 1_000;
+  private static final int BUSY_RATE = 200;
   private static final int SLOW_RATE = 20;
-  private static final int BUSY_SECONDS = Integer.getInteger("ssyncd.bench.seconds", 12);
-  private static final int QUIET_SECONDS = 3 * BUSY_SECONDS;
+  private static final int LOSS_RATE = 1_000;
 
-  /** The length of a warm-up, of a loss window measurement and of HAProxy's busy window. */
-  private static final int SHORT_SECONDS = Math.min(5, BUSY_SECONDS);
+  /** The length of a round under steady load. The other durations scale with it. */
+  private static final int SECONDS = Integer.getInteger("ssyncd.bench.seconds", 60);
 
-  /** The time for the standbys to finish writing to Pound after a load. */
-  private static final int SETTLE_SECONDS = 3;
+  /** Work that runs once a minute falls into three of five such rounds, and so into the median. */
+  private static final int IDLE_SECONDS = Math.max(1, SECONDS * 3 / 5);
 
-  private static final List<String> PHASES = List.of("slow", "idle", "busy", "loss");
+  private static final int WARM_UP_SECONDS = Math.max(1, SECONDS / 2);
+  private static final int LAG_SECONDS = Math.max(1, SECONDS / 30);
+  private static final int LOSS_SECONDS = Math.min(5, SECONDS);
 
-  private final Optional<UnpackedDistribution> baseline = SystemBench.configuredBaseline();
-  private final int[] sizes =
-      Arrays.stream(SystemBench.configuredWorkloadSizes("25000,500000"))
-          .sorted()
-          .distinct()
-          .toArray();
+  /** The time after a change of the load that is not measured. */
+  private static final int SETTLE_SECONDS = 2;
+
+  /** The load enlarges the tables, so the phases always run in this order. */
+  private static final List<String> HAPROXY_PHASES =
+      List.of("idle", "busy", "slow", "lag", "ingest", "refill");
+
+  private static final String LOSS_PHASE = "loss";
+
+  /** One product's share of a round. The names of its results start with the prefix. */
+  private interface Turn {
+    void measure(StickTableCluster cluster, String prefix) throws IOException, InterruptedException;
+  }
+
+  private final Map<String, UnpackedDistribution> releases = new LinkedHashMap<>();
   private final Map<String, MeasuredCluster> clusters = new LinkedHashMap<>();
-  private final Map<String, SsyncdCluster> ssyncdClusters = new LinkedHashMap<>();
+  private final Map<String, StickTableCluster> balancers = new LinkedHashMap<>();
   private final BenchmarkResults results = new BenchmarkResults();
-  private final List<String> lateLoads = new ArrayList<>();
+  private final List<String> problems = new ArrayList<>();
   private final Path directory;
   private final int rounds;
+  private final int initialEntries;
+  private final int finalEntries;
 
   CostBenchmark(Path directory, int rounds) {
     this.directory = directory;
     this.rounds = rounds;
+    int[] sizes = SystemBench.configuredWorkloadSizes("20000,1000000");
+    initialEntries = sizes[0];
+    finalEntries = sizes[sizes.length - 1];
+    releases.put(CostSummary.SSYNCD, UnpackedDistribution.currentBuild());
+    SystemBench.configuredBaseline().ifPresent(from -> releases.put(CostSummary.BASELINE, from));
   }
 
-  /** Returns false if a load fell behind its rate. Throws after an election or a lost record. */
+  /** Returns false after an election or a load that fell behind. Throws if a record is lost. */
   boolean run(ObjectNode out) throws IOException, InterruptedException {
-    List<String> phases =
-        List.of(System.getProperty("ssyncd.bench.phases", String.join(",", PHASES)).split(",", -1));
-    if (!PHASES.containsAll(phases)) {
-      throw new IllegalArgumentException("The phases " + phases + " must be among " + PHASES + ".");
-    }
-    if (rounds < 1 || BUSY_SECONDS < 1 || sizes[0] < BUSY_RATE * SHORT_SECONDS) {
+    String selected = System.getProperty("ssyncd.bench.phases", String.join(",", HAPROXY_PHASES));
+    List<String> phases = new ArrayList<>(List.of(selected.split(",", -1)));
+    boolean measuresLoss = phases.remove(LOSS_PHASE);
+    if (!HAPROXY_PHASES.containsAll(phases)) {
       throw new IllegalArgumentException(
-          "The benchmark needs at least one round, one second and "
-              + BUSY_RATE * SHORT_SECONDS
-              + " sessions.");
+          "The phases " + selected + " must be loss or among " + HAPROXY_PHASES + ".");
+    }
+    if (rounds < 1 || SECONDS < 1 || initialEntries < BUSY_RATE) {
+      throw new IllegalArgumentException(
+          "The benchmark needs at least one round, one second and " + BUSY_RATE + " entries.");
     }
     ProcessCounters.requireMappedWritesAreCounted(directory);
     ThroughputBenchmark.measureFdatasyncAndLoopbackLatency(directory, results);
+    out.put("settings", SsyncdCluster.SETTINGS).put("tls", true);
+    out.put("loadSeconds", SECONDS).put("idleSeconds", IDLE_SECONDS);
+    CostSummary summary = new CostSummary(results, out);
+    if (!phases.isEmpty()) {
+      runWithHaproxy(HAPROXY_PHASES.stream().filter(phases::contains).toList(), summary);
+    }
+    if (measuresLoss) {
+      measureLossWindow();
+      summary.report(LOSS_PHASE);
+    }
+    problems.forEach(out.putArray("problems")::add);
+    results.writeToJson(out);
+    return problems.isEmpty();
+  }
+
+  private void runWithHaproxy(List<String> phases, CostSummary summary)
+      throws IOException, InterruptedException {
     try {
       startClusters();
-      if (phases.contains("slow")) {
-        measureSlow();
-      }
-      if (phases.contains("idle")) {
-        measureTogether(clusters, "idle");
-      }
-      if (phases.contains("busy")) {
-        measureBusy();
-      }
-      if (phases.contains("loss")) {
-        measureLossWindow();
+      fillAndWarmUp();
+      for (String phase : phases) {
+        switch (phase) {
+          case "idle" -> measureTogether(phase, IDLE_SECONDS);
+          case "busy" -> measureUnderLoad(phase, BUSY_RATE);
+          case "slow" -> measureUnderLoad(phase, SLOW_RATE);
+          case "lag" ->
+              takeTurns(
+                  phase, (cluster, prefix) -> addLatency(prefix, cluster.measureLag(LAG_SECONDS)));
+          case "ingest" -> measureIngest();
+          case "refill" -> measureRefill();
+          default -> throw new AssertionError(phase);
+        }
+        summary.report(phase);
       }
       for (MeasuredCluster cluster : clusters.values()) {
         cluster.verify();
       }
+      System.err.println("bench: cost, every member has every entry");
     } finally {
       clusters.values().forEach(MeasuredCluster::close);
     }
-    List<String> names = Arrays.stream(sizes).mapToObj(CostBenchmark::clusterName).toList();
-    lateLoads.forEach(out.putArray("lateLoads")::add);
-    out.put("settings", SsyncdCluster.SETTINGS);
-    out.put("busySeconds", BUSY_SECONDS).put("quietSeconds", QUIET_SECONDS);
-    new CostSummary(results::median).write(names, out.putObject("summary"));
-    new CostSummary(results::mean).write(names, out.putObject("summaryOfMeans"));
-    results.writeToJson(out);
-    results.writeMeans(out.putObject("means"));
-    return lateLoads.isEmpty();
   }
 
   private void startClusters() throws IOException, InterruptedException {
-    for (int size : sizes) {
-      startSsyncd(clusterName(size), UnpackedDistribution.currentBuild(), size);
-      if (baseline.isPresent()) {
-        startSsyncd(clusterName(size) + CostSummary.BASELINE, baseline.get(), size);
+    for (Map.Entry<String, UnpackedDistribution> release : releases.entrySet()) {
+      String name = release.getKey();
+      StickTableCluster.WithSsyncd cluster =
+          new StickTableCluster.WithSsyncd(directory.resolve(name), release.getValue());
+      start(name, cluster);
+      if (!cluster.usesClassArchive()) {
+        reportProblem(name + " runs without its class archive");
       }
     }
-    if (baseline.isPresent()) {
-      return;
-    }
+    start(CostSummary.PEERS, new StickTableCluster.WithPlainPeers(directory.resolve("peers")));
     if (MeasuredProcess.isInstalled("etcd")) {
-      addAndFill("etcd", new EtcdCluster(directory.resolve("etcd")), sizes[0]);
-    }
-    if (MeasuredProcess.isInstalled("haproxy")) {
-      addAndFill("haproxy", new HaproxyPeers(directory.resolve("haproxy")), sizes[0]);
+      clusters.put(
+          CostSummary.ETCD, new EtcdCluster(directory.resolve("etcd"), /* peerTls= */ true));
     }
   }
 
-  private static String clusterName(int size) {
-    return "ssyncd" + size;
-  }
-
-  private void startSsyncd(String name, UnpackedDistribution release, int size)
-      throws IOException, InterruptedException {
-    SsyncdCluster cluster = new SsyncdCluster(directory.resolve(name), release);
-    ssyncdClusters.put(name, cluster);
-    addAndFill(name, cluster, size);
-    cluster.awaitStandbyPounds();
-  }
-
-  /** Reverses every second round of a comparison, so that neither release always runs first. */
-  private <T> List<Map.Entry<String, T>> inOrderOfRound(Map<String, T> measured, int round) {
-    List<Map.Entry<String, T>> order = new ArrayList<>(measured.entrySet());
-    if (baseline.isPresent() && round % 2 == 0) {
-      Collections.reverse(order);
-    }
-    return order;
-  }
-
-  /** Creates the last records at the busy rate, to warm up the code that runs once per batch. */
-  private void addAndFill(String name, MeasuredCluster cluster, int size)
-      throws IOException, InterruptedException {
-    System.err.println("bench: cost, filling " + name);
+  private void start(String name, StickTableCluster cluster) throws IOException {
+    System.err.println("bench: cost, starting " + name);
     clusters.put(name, cluster);
-    cluster.createRecords(
-        SessionKeyGenerator.withPaddedPrefix("fill"), size - BUSY_RATE * SHORT_SECONDS);
-    cluster.createRecordsAtRate(
-        SessionKeyGenerator.withPaddedPrefix("warm"), BUSY_RATE, SHORT_SECONDS);
+    balancers.put(name, cluster);
+    cluster.start();
   }
 
-  private void measureSlow() throws IOException, InterruptedException {
-    List<SteadyLoad> loads = new ArrayList<>();
-    for (SsyncdCluster cluster : ssyncdClusters.values()) {
-      loads.add(
-          new SteadyLoad(cluster, "slow", SLOW_RATE, SETTLE_SECONDS + rounds * QUIET_SECONDS));
+  /** Creates the last records at the busy rate, to warm up the code that runs once per commit. */
+  private void fillAndWarmUp() throws IOException, InterruptedException {
+    System.err.println("bench: cost, warming up");
+    int seconds = Math.min(WARM_UP_SECONDS, initialEntries / BUSY_RATE);
+    checkLeaders("the start");
+    for (MeasuredCluster cluster : clusters.values()) {
+      cluster.createRecords(
+          SessionKeyGenerator.withPaddedPrefix("fill"), initialEntries - BUSY_RATE * seconds);
     }
-    measureTogether(ssyncdClusters, "slow");
-    for (SteadyLoad load : loads) {
-      awaitLoad(load, "slow");
+    for (SteadyLoad load : startLoads("warm", BUSY_RATE, seconds).values()) {
+      boolean unused = load.await();
     }
   }
 
-  /** Measures consecutive windows that all clusters share, so that they also share any noise. */
-  private void measureTogether(Map<String, ? extends MeasuredCluster> measured, String phase)
-      throws IOException, InterruptedException {
+  private Map<String, SteadyLoad> startLoads(String keyPrefix, int rate, int seconds) {
+    Map<String, SteadyLoad> loads = new LinkedHashMap<>();
+    clusters.forEach(
+        (name, cluster) -> loads.put(name, new SteadyLoad(cluster, keyPrefix, rate, seconds)));
+    return loads;
+  }
+
+  private void measureUnderLoad(String phase, int rate) throws IOException, InterruptedException {
+    Map<String, SteadyLoad> loads = startLoads(phase, rate, SETTLE_SECONDS + rounds * SECONDS);
+    measureTogether(phase, SECONDS);
+    for (Map.Entry<String, SteadyLoad> load : loads.entrySet()) {
+      if (!load.getValue().await()) {
+        reportProblem("the load of " + load.getKey() + " fell behind during " + phase);
+      }
+    }
+  }
+
+  /**
+   * Measures consecutive windows that all clusters share, so that they also share any noise. No
+   * client watches or polls a daemon meanwhile.
+   */
+  private void measureTogether(String phase, int seconds) throws IOException, InterruptedException {
     TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
-    Schedule schedule = Schedule.everySeconds(QUIET_SECONDS);
+    Schedule schedule = Schedule.everySeconds(seconds);
     for (int round = 1; round <= rounds; round++) {
       announce(phase, round);
       Map<String, UsageWindow> windows = new LinkedHashMap<>();
-      for (Map.Entry<String, ? extends MeasuredCluster> cluster : measured.entrySet()) {
+      for (Map.Entry<String, MeasuredCluster> cluster : clusters.entrySet()) {
         windows.put(cluster.getKey(), new UsageWindow(cluster.getValue()));
       }
       schedule.awaitDue(round);
@@ -196,51 +204,105 @@ final class CostBenchmark {
         window.getValue().finish(window.getKey() + "." + phase, results);
       }
     }
+    checkLeaders(phase);
   }
 
-  private void measureBusy() throws IOException, InterruptedException {
-    // Windows of 12 s that start every 48 s cover each second of a minute once in five rounds.
-    Schedule schedule = Schedule.everySeconds(clusters.size() * BUSY_SECONDS);
-    for (int round = 1; round <= rounds; round++) {
-      schedule.awaitDue(round - 1);
-      announce("busy", round);
-      ssyncdClusters.forEach(
-          (name, cluster) -> results.add(name + ".busy.sessions", cluster.sessionCount()));
-      for (Map.Entry<String, MeasuredCluster> entry : inOrderOfRound(clusters, round)) {
-        MeasuredCluster cluster = entry.getValue();
-        int seconds = cluster instanceof HaproxyPeers ? SHORT_SECONDS : BUSY_SECONDS;
-        // The first second is not measured, because the standbys write to Pound up to 1 s later.
-        SteadyLoad load = new SteadyLoad(cluster, "busy" + round, BUSY_RATE, 1 + seconds);
-        TimeUnit.SECONDS.sleep(1);
-        UsageWindow window = new UsageWindow(cluster);
-        awaitLoad(load, entry.getKey() + ".busy, round " + round);
-        window.finish(entry.getKey() + ".busy", results);
+  /** The rounds together grow the tables to the refill's size, or at least by the initial size. */
+  private void measureIngest() throws IOException, InterruptedException {
+    int present =
+        balancers.values().stream().mapToInt(StickTableCluster::entryCount).max().orElseThrow();
+    int count = Math.max(finalEntries - present, initialEntries) / rounds;
+    takeTurns(
+        "ingest",
+        (cluster, prefix) -> {
+          long began = System.nanoTime();
+          grow(cluster, count);
+          results.add(prefix + "perSecond", count / LatencyBenchmark.secondsSince(began));
+          results.add(prefix + "entries", cluster.entryCount());
+          cluster.awaitQuiet();
+        });
+  }
+
+  private void measureRefill() throws IOException, InterruptedException {
+    for (StickTableCluster cluster : balancers.values()) {
+      grow(cluster, finalEntries - cluster.entryCount());
+      cluster.awaitQuiet();
+    }
+    takeTurns(
+        "refill",
+        (cluster, prefix) -> {
+          double seconds = cluster.measureRefill();
+          long full = System.nanoTime();
+          cluster.awaitQuiet();
+          results.add(prefix + "perSecond", cluster.entryCount() / seconds);
+          results.add(prefix + "secondsUntilQuiet", seconds + LatencyBenchmark.secondsSince(full));
+          results.add(prefix + "entries", cluster.entryCount());
+        });
+  }
+
+  private static void grow(StickTableCluster cluster, int count) {
+    for (int left = count; left > 0; left -= SessionKeyGenerator.KEYS_PER_PREFIX) {
+      cluster.createRecords(
+          SessionKeyGenerator.withPaddedPrefix("after" + cluster.entryCount()),
+          Math.min(left, SessionKeyGenerator.KEYS_PER_PREFIX));
+    }
+  }
+
+  /** Reverses the order after each round, so that neither release always runs first. */
+  private void takeTurns(String phase, Turn turn) throws IOException, InterruptedException {
+    // etcd has no part in these phases, and their load could make it elect another leader.
+    try (MeasuredCluster etcd = clusters.remove(CostSummary.ETCD)) {
+      if (etcd != null) {
+        etcd.verify();
       }
+    }
+    List<Map.Entry<String, StickTableCluster>> order = new ArrayList<>(balancers.entrySet());
+    for (int round = 1; round <= rounds; round++) {
+      announce(phase, round);
+      for (Map.Entry<String, StickTableCluster> cluster : order) {
+        turn.measure(cluster.getValue(), cluster.getKey() + "." + phase + ".");
+        checkLeaders(phase);
+      }
+      Collections.reverse(order);
     }
   }
 
   private void measureLossWindow() throws IOException, InterruptedException {
-    for (int round = 1; round <= rounds; round++) {
-      announce("loss", round);
-      SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix("loss" + round);
-      for (Map.Entry<String, SsyncdCluster> entry : inOrderOfRound(ssyncdClusters, round)) {
-        String prefix = entry.getKey() + ".loss.";
-        results.add(prefix + "sessions", entry.getValue().sessionCount());
-        LatencySamples samples =
-            LossWindowProbe.measure(entry.getValue(), keys, BUSY_RATE, SHORT_SECONDS);
-        results.add(prefix + "p50Ms", samples.percentileMs(50));
-        results.add(prefix + "p99Ms", samples.percentileMs(99));
-        results.add(prefix + "maxMs", samples.percentileMs(100));
+    for (Map.Entry<String, UnpackedDistribution> release : releases.entrySet()) {
+      String name = release.getKey() + "." + LOSS_PHASE;
+      try (SsyncdCluster cluster = new SsyncdCluster(directory.resolve(name), release.getValue())) {
+        cluster.createRecords(SessionKeyGenerator.withPaddedPrefix("fill"), initialEntries);
+        cluster.createRecordsAtRate(
+            SessionKeyGenerator.withPaddedPrefix("warm"), LOSS_RATE, WARM_UP_SECONDS);
+        cluster.awaitStandbyPounds();
+        for (int round = 1; round <= rounds; round++) {
+          announce(name, round);
+          SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix(LOSS_PHASE + round);
+          addLatency(name + ".", LossWindowProbe.measure(cluster, keys, LOSS_RATE, LOSS_SECONDS));
+        }
+        cluster.verify();
       }
     }
   }
 
-  private void awaitLoad(SteadyLoad load, String name) throws IOException, InterruptedException {
-    if (!load.await()) {
-      System.err.println(
-          "bench: The load fell behind (" + name + "), so the run fails. Use a quieter machine.");
-      lateLoads.add(name);
-    }
+  private void addLatency(String prefix, LatencySamples samples) {
+    results.add(prefix + "p50Ms", samples.percentileMs(50));
+    results.add(prefix + "p99Ms", samples.percentileMs(99));
+    results.add(prefix + "maxMs", samples.percentileMs(100));
+  }
+
+  private void checkLeaders(String phase) {
+    balancers.forEach(
+        (name, cluster) -> {
+          if (cluster.followLeader()) {
+            reportProblem(name + " had an election during " + phase);
+          }
+        });
+  }
+
+  private void reportProblem(String problem) {
+    System.err.println("bench: The run continues, but will fail because " + problem + ".");
+    problems.add(problem);
   }
 
   private void announce(String phase, int round) {

@@ -5,62 +5,47 @@ import java.util.List;
 import java.util.function.ToDoubleFunction;
 
 /**
- * The headline figures of the {@link CostBenchmark} for each ssyncd cluster. A field that ends in
- * {@code ToEtcd} is divided by the same figure of etcd's member in the same role. A field that ends
- * in {@code ToSmallest} is divided by that of the ssyncd cluster with the fewest sessions. The
- * object {@code toBaseline} holds the ratios to an earlier release. A figure that was not measured
- * is omitted.
- *
- * @param statistic returns the median or the mean of the named measurement, or NaN
+ * Puts each of ssyncd's figures in the {@link CostBenchmark} beside those of the other products. A
+ * field such as {@code toEtcd} is ssyncd's figure divided by that product's. Figures that were not
+ * measured are omitted.
  */
-record CostSummary(ToDoubleFunction<String> statistic) {
-  /** Ends the name of the earlier release's cluster. */
-  static final String BASELINE = "Baseline";
+final class CostSummary {
+  static final String SSYNCD = "ssyncd";
+  static final String BASELINE = "baseline";
+  static final String ETCD = "etcd";
+  static final String PEERS = "peers";
 
-  /** Writes one object per cluster. The first cluster must be the smallest. */
-  void write(List<String> clusters, ObjectNode out) {
-    String smallest = clusters.get(0);
-    for (String cluster : clusters) {
-      ObjectNode to = out.putObject(cluster);
-      put(to, "busyLeaderCpuToEtcd", ratio(cluster, "etcd", "busy.leaderCpuPercent"));
-      put(to, "busyFollowerCpuToEtcd", ratio(cluster, "etcd", "busy.followerCpuPercent"));
-      put(to, "lossWindowP50Ms", value(cluster, "loss.p50Ms"));
-      put(to, "lossWindowP99Ms", value(cluster, "loss.p99Ms"));
-      put(to, "idleLeaderCpuToEtcd", ratio(cluster, "etcd", "idle.leaderCpuPercent"));
-      put(to, "idleFollowerCpuToEtcd", ratio(cluster, "etcd", "idle.followerCpuPercent"));
-      put(to, "idleLeaderDiskMbPerDay", value(cluster, "idle.leaderDiskMbPerDay"));
-      put(to, "idleFollowerDiskMbPerDay", value(cluster, "idle.followerDiskMbPerDay"));
-      if (!cluster.equals(smallest)) {
-        put(to, "slowLeaderCpuToSmallest", ratio(cluster, smallest, "slow.leaderCpuPercent"));
-      }
-      writeRatiosToBaseline(cluster, to);
-    }
+  private final BenchmarkResults results;
+  private final ObjectNode medians;
+  private final ObjectNode means;
+
+  CostSummary(BenchmarkResults results, ObjectNode out) {
+    this.results = results;
+    medians = out.putObject("summary");
+    means = out.putObject("summaryOfMeans");
   }
 
-  private void writeRatiosToBaseline(String cluster, ObjectNode to) {
-    ObjectNode ratios = to.objectNode();
-    for (String phase : List.of("idle", "slow", "busy")) {
-      for (String role : List.of("leader", "follower")) {
-        for (String figure : List.of("CpuPercent", "WakeUpsPerSecond", "DiskMbPerDay")) {
-          String field = phase + "." + role + figure;
-          put(ratios, field, ratio(cluster, cluster + BASELINE, field));
-        }
+  /** Adds a finished phase to the JSON document, and prints it to standard error. */
+  void report(String phase) {
+    for (String name : results.names()) {
+      if (name.startsWith(SSYNCD + "." + phase + ".")) {
+        String field = name.substring(SSYNCD.length() + 1);
+        System.err.println("bench: median " + field + " " + row(field, results::median, medians));
+        System.err.println("bench: mean   " + field + " " + row(field, results::mean, means));
       }
     }
-    for (String field : List.of("loss.p50Ms", "loss.p99Ms")) {
-      put(ratios, field, ratio(cluster, cluster + BASELINE, field));
-    }
-    if (!ratios.isEmpty()) {
-      to.set("toBaseline", ratios);
-    }
   }
 
-  private double value(String cluster, String field) {
-    return statistic.applyAsDouble(cluster + "." + field);
-  }
-
-  private double ratio(String cluster, String reference, String field) {
-    return value(cluster, field) / value(reference, field);
+  private static ObjectNode row(String field, ToDoubleFunction<String> statistic, ObjectNode to) {
+    ObjectNode row = to.putObject(field);
+    double own = statistic.applyAsDouble(SSYNCD + "." + field);
+    put(row, SSYNCD, own);
+    for (String product : List.of(BASELINE, ETCD, PEERS)) {
+      double other = statistic.applyAsDouble(product + "." + field);
+      put(row, product, other);
+      put(row, "to" + Character.toUpperCase(product.charAt(0)) + product.substring(1), own / other);
+    }
+    return row;
   }
 
   private static void put(ObjectNode to, String name, double value) {

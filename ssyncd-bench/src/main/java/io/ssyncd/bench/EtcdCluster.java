@@ -40,12 +40,16 @@ final class EtcdCluster implements MeasuredCluster {
   private final long term;
   private long putCount;
 
-  /** Starts the etcd members and waits until one is the leader. */
   EtcdCluster(Path directory) throws IOException, InterruptedException {
+    this(directory, /* peerTls= */ false);
+  }
+
+  /** Starts the etcd members and waits until one is the leader. Clients never use TLS. */
+  EtcdCluster(Path directory, boolean peerTls) throws IOException, InterruptedException {
     Files.createDirectories(directory);
     List<String> peers = new ArrayList<>();
     for (int i = 0; i < hosts.size(); i++) {
-      peers.add("e" + i + "=" + url(i, Host.PORT));
+      peers.add("e" + i + "=" + peerUrl(i, peerTls));
     }
     for (int i = 0; i < hosts.size(); i++) {
       processes.add(
@@ -53,11 +57,12 @@ final class EtcdCluster implements MeasuredCluster {
               List.of(
                   "etcd",
                   "--name=e" + i,
+                  "--peer-auto-tls=" + peerTls,
                   "--data-dir=" + directory.resolve("e" + i),
-                  "--listen-peer-urls=" + url(i, Host.PORT),
-                  "--initial-advertise-peer-urls=" + url(i, Host.PORT),
-                  "--listen-client-urls=" + url(i, CLIENT_PORT),
-                  "--advertise-client-urls=" + url(i, CLIENT_PORT),
+                  "--listen-peer-urls=" + peerUrl(i, peerTls),
+                  "--initial-advertise-peer-urls=" + peerUrl(i, peerTls),
+                  "--listen-client-urls=" + clientUrl(i),
+                  "--advertise-client-urls=" + clientUrl(i),
                   "--initial-cluster=" + String.join(",", peers)),
               directory.resolve("log" + i)));
     }
@@ -70,8 +75,12 @@ final class EtcdCluster implements MeasuredCluster {
     }
   }
 
-  private String url(int memberIndex, int port) {
-    return "http://" + hosts.get(memberIndex).address() + ":" + port;
+  private String peerUrl(int memberIndex, boolean tls) {
+    return (tls ? "https://" : "http://") + hosts.get(memberIndex).address() + ":" + Host.PORT;
+  }
+
+  private String clientUrl(int memberIndex) {
+    return "http://" + hosts.get(memberIndex).address() + ":" + CLIENT_PORT;
   }
 
   private Host awaitLeader() throws IOException, InterruptedException {
@@ -97,7 +106,7 @@ final class EtcdCluster implements MeasuredCluster {
 
   private JsonNode readStatus(int memberIndex) throws IOException, InterruptedException {
     HttpRequest request =
-        HttpRequest.newBuilder(URI.create(url(memberIndex, CLIENT_PORT) + "/v3/maintenance/status"))
+        HttpRequest.newBuilder(URI.create(clientUrl(memberIndex) + "/v3/maintenance/status"))
             .POST(HttpRequest.BodyPublishers.ofString("{}"))
             .build();
     return JSON.readTree(client.send(request, HttpResponse.BodyHandlers.ofString()).body());

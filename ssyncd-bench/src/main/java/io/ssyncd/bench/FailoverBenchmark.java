@@ -1,14 +1,17 @@
 package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import org.awaitility.Awaitility;
 
 /**
@@ -27,6 +30,9 @@ import org.awaitility.Awaitility;
  * </ul>
  *
  * <p>{@code atAnotherBackend} counts the responses from a wrong backend, over all rounds.
+ *
+ * <p>If the property {@code ssyncd.bench.from} names an earlier release, its rounds replace those
+ * with the short timers. Its results are in {@code baseline}.
  */
 final class FailoverBenchmark {
   /** The number of successful responses after which the service counts as available. */
@@ -53,32 +59,56 @@ final class FailoverBenchmark {
   boolean run(int[] sessionCounts, int rounds, ObjectNode out)
       throws IOException, InterruptedException {
     out.put("pound", HttpServingPound.usesRealPound() ? "real" : "stand-in");
-    long totalMoved = 0;
+    Optional<UnpackedDistribution> baseline = SystemBench.configuredBaseline();
+    List<TimerSetting> timers =
+        baseline.isPresent() ? List.of(TimerSetting.STANDARD) : List.of(TimerSetting.values());
+    long moved = 0;
     for (int size : sessionCounts) {
-      try (FailoverBenchmarkCluster balancers =
-          new FailoverBenchmarkCluster(directory.resolve("f" + size), size)) {
-        balancers.startAndAwaitFailoverReadiness();
-        for (TimerSetting timers : TimerSetting.values()) {
-          if (timers != TimerSetting.STANDARD) {
-            balancers.restartDaemonsWith(timers);
-          }
-          BenchmarkResults results = new BenchmarkResults();
-          long moved = 0;
-          for (int round = 1; round <= rounds; round++) {
-            System.err.printf(
-                "bench: %d sessions, %s timers, round %d%n", size, timers.configValue(), round);
-            moved += measureOneFailover(balancers, results);
-          }
-          ObjectNode each = out.withArray("sizes").addObject();
-          each.put("sessions", size);
-          each.put("timers", timers.configValue());
-          each.put("atAnotherBackend", moved);
-          results.writeToJson(each);
-          totalMoved += moved;
-        }
+      moved +=
+          measure(
+              UnpackedDistribution.currentBuild(), size, timers, rounds, out.withArray("sizes"));
+      if (baseline.isPresent()) {
+        moved += measure(baseline.get(), size, timers, rounds, out.withArray("baseline"));
       }
     }
-    return totalMoved == 0;
+    return moved == 0;
+  }
+
+  /** Returns the number of responses from a wrong backend. */
+  private long measure(
+      UnpackedDistribution release,
+      int size,
+      List<TimerSetting> settings,
+      int rounds,
+      ArrayNode out)
+      throws IOException, InterruptedException {
+    System.err.println("bench: failover of " + release.home());
+    Path home = directory.resolve("f" + size);
+    long totalMoved = 0;
+    try (FailoverBenchmarkCluster balancers = new FailoverBenchmarkCluster(home, size)) {
+      balancers.install(release);
+      balancers.startAndAwaitFailoverReadiness();
+      for (TimerSetting timers : settings) {
+        if (timers != TimerSetting.STANDARD) {
+          balancers.restartDaemonsWith(timers);
+        }
+        BenchmarkResults results = new BenchmarkResults();
+        long moved = 0;
+        for (int round = 1; round <= rounds; round++) {
+          System.err.printf(
+              "bench: %d sessions, %s timers, round %d%n", size, timers.configValue(), round);
+          moved += measureOneFailover(balancers, results);
+        }
+        ObjectNode each = out.addObject();
+        each.put("sessions", size);
+        each.put("timers", timers.configValue());
+        each.put("atAnotherBackend", moved);
+        results.writeToJson(each);
+        totalMoved += moved;
+      }
+    }
+    SystemBench.deleteRecursively(home);
+    return totalMoved;
   }
 
   private static long measureOneFailover(

@@ -55,6 +55,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
   private final Map<TestClusterMember, KeepalivedProcess> keepalived = new LinkedHashMap<>();
   private @Nullable TestClusterMember crashed;
   private boolean mayLackStandbySync;
+  private UnpackedDistribution examples = UnpackedDistribution.currentBuild();
 
   /**
    * Creates the network and starts the backends. {@link #startAndAwaitFailoverReadiness} starts the
@@ -118,6 +119,12 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     return this;
   }
 
+  /** Selects the release of both the daemons and the keepalived example, before the start. */
+  void install(UnpackedDistribution release) {
+    examples = release;
+    cluster.members().forEach(member -> member.setInstalledDistribution(release));
+  }
+
   List<TestClusterMember> standbys() {
     return cluster.members().stream().filter(member -> !isServing(member)).toList();
   }
@@ -149,10 +156,7 @@ final class FailoverBenchmarkCluster implements AutoCloseable {
     preloadSessions();
     cluster.start();
     KeepalivedExample.awaitJavaProcesses(cluster);
-    Path file =
-        UnpackedDistribution.currentBuild()
-            .home()
-            .resolve("deploy/keepalived/vip-follows-leader.conf");
+    Path file = examples.home().resolve("deploy/keepalived/vip-follows-leader.conf");
     KeepalivedExample example = new KeepalivedExample(Files.readString(file));
     for (TestClusterMember member : cluster.members()) {
       int priority = KeepalivedExample.EXAMPLE_PRIORITY - keepalived.size();

@@ -6,7 +6,12 @@ import java.util.List;
 /** Three running members of ssyncd, or of a product that ssyncd is compared with. */
 interface MeasuredCluster extends AutoCloseable {
   /** Returns the pids of the members. The first is the leader, which receives the load. */
-  List<Long> memberPids();
+  List<Long> memberPids() throws IOException;
+
+  /** Returns the pids of the members' real HAProxys in the same order, if they have any. */
+  default List<Long> haproxyPids() throws IOException {
+    return List.of();
+  }
 
   /** Returns the pids of the processes that simulate the members' proxies. */
   default List<Long> simulatorPids() {

@@ -70,6 +70,13 @@ final class PipelinedConnections implements AutoCloseable {
     text.append("\r\n\r\n");
   }
 
+  /** Queues a request that has only a session cookie. */
+  void addWithCookie(int balancer, String cookie) {
+    Connection connection = connections.get(balancer);
+    connection.pending++;
+    connection.requests.append("GET / HTTP/1.1\r\nCookie: SID=").append(cookie).append("\r\n\r\n");
+  }
+
   /** Sends all queued requests before it reads a response, and returns how many were admitted. */
   int exchange() throws IOException {
     for (Connection connection : connections) {

@@ -26,8 +26,16 @@ record ProcessCounters(
   private static final double TICKS_PER_SECOND = 100;
   private static final int PAGE_BYTES = 4096;
 
-  /** What a process used between two readings. 100 percent is one core. */
-  record Usage(double cpuPercent, double wakeUpsPerSecond, double writtenBytesPerSecond) {}
+  /**
+   * What a process used between two readings, and its memory at the second. 100 percent is one
+   * core.
+   */
+  record Usage(
+      double cpuPercent,
+      double wakeUpsPerSecond,
+      double writtenBytesPerSecond,
+      double residentMib,
+      double privateMib) {}
 
   static ProcessCounters read(long pid) throws IOException {
     Path process = Path.of("/proc", Long.toString(pid));
@@ -70,10 +78,13 @@ record ProcessCounters(
             .mapToLong(
                 thread -> thread.getValue() - wakeUpsByThread.getOrDefault(thread.getKey(), 0L))
             .sum();
+    Path status = Path.of("/proc", Long.toString(pid), "status");
     return new Usage(
         (now.cpuTicks - cpuTicks) / TICKS_PER_SECOND / seconds * 100,
         wakeUps / seconds,
-        (now.writtenBytes - writtenBytes) / seconds);
+        (now.writtenBytes - writtenBytes) / seconds,
+        readField(status, "VmRSS:") / 1024.0,
+        readField(status, "RssAnon:") / 1024.0);
   }
 
   /**

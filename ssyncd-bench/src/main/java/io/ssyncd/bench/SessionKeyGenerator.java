@@ -13,6 +13,9 @@ record SessionKeyGenerator(String prefix) {
    */
   static final int LENGTH = 32;
 
+  /** Further keys are longer than {@link #LENGTH}, so a stick table would truncate them. */
+  static final int KEYS_PER_PREFIX = 1_000_000;
+
   /**
    * Returns a generator whose keys consist of {@code unpaddedPrefix}, padding dashes and a number.
    * Use a different prefix to get different keys.

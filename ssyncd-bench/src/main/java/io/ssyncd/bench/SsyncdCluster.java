@@ -31,9 +31,7 @@ final class SsyncdCluster implements MeasuredCluster {
   /** The port after the Raft port is the default {@code data.port}. */
   private static final int METRICS_PORT = Host.PORT + 2;
 
-  /** Holds keepalived's track files in memory, as {@code /run} does in the shipped examples. */
-  private final Path runDirectory = Files.createTempDirectory(Path.of("/dev/shm"), "ssyncd-bench");
-
+  private final Path runDirectory = createRunDirectory();
   private final DaemonCluster cluster;
   private final TestClusterMember leader;
   private final long term;
@@ -50,11 +48,7 @@ final class SsyncdCluster implements MeasuredCluster {
     cluster = spec.build();
     try {
       for (TestClusterMember member : cluster.members()) {
-        member.setInstalledDistribution(release);
-        restoreDefaults(member);
-        member.replaceInConfigFile(
-            member.keepalivedTrackFile().toString(),
-            runDirectory.resolve(member.name()).toString());
+        install(member, release, runDirectory);
         startPoundWithControlSocket(member);
       }
       leader = cluster.start().awaitLeader();
@@ -63,6 +57,22 @@ final class SsyncdCluster implements MeasuredCluster {
       close();
       throw e;
     }
+  }
+
+  /**
+   * The directory holds keepalived's track files in memory, as {@code /run} does in the examples.
+   */
+  static Path createRunDirectory() throws IOException {
+    return Files.createTempDirectory(Path.of("/dev/shm"), "ssyncd-bench");
+  }
+
+  /** Prepares a member to run the release with its default settings. */
+  static void install(TestClusterMember member, UnpackedDistribution release, Path runDirectory)
+      throws IOException {
+    member.setInstalledDistribution(release);
+    restoreDefaults(member);
+    member.replaceInConfigFile(
+        member.keepalivedTrackFile().toString(), runDirectory.resolve(member.name()).toString());
   }
 
   static void addConfiguredSettings(ClusterSpec spec) {
@@ -111,10 +121,6 @@ final class SsyncdCluster implements MeasuredCluster {
 
   Path leaderControlSocket() {
     return leader.controlSocket();
-  }
-
-  int sessionCount() {
-    return sessions;
   }
 
   @Override

@@ -54,7 +54,7 @@ final class StandbyLagBenchmark {
   private record Balancers(
       String name, List<HaproxyProcess> proxies, List<Long> daemonPids, StickyClientLoad load) {
     Balancers(String name, List<HaproxyProcess> proxies, List<Long> daemonPids) {
-      this(name, proxies, daemonPids, new StickyClientLoad(proxies.get(0)));
+      this(name, proxies, daemonPids, new StickyClientLoad(proxies.get(0), 0));
     }
   }
 
@@ -139,14 +139,15 @@ final class StandbyLagBenchmark {
       throws IOException, InterruptedException {
     for (Balancers cluster : clusters) {
       System.err.println("bench: haproxy-lag, warming up " + cluster.name());
-      LatencySamples unused = measureLag(cluster, WARM_UP_RATE);
+      LatencySamples unused =
+          measureLag(cluster.proxies(), cluster.load(), WARM_UP_RATE, LAG_SECONDS);
     }
     for (int rate : RATES) {
       for (int round = 1; round <= rounds; round++) {
         for (Balancers cluster : clusters) {
           String prefix = cluster.name() + "." + rate;
           results.add(prefix + ".entriesAtStart", cluster.proxies().get(0).entryCount("shop"));
-          LatencySamples samples = measureLag(cluster, rate);
+          LatencySamples samples = measureLag(cluster.proxies(), cluster.load(), rate, LAG_SECONDS);
           requireRate(cluster, rate, prefix + ", round " + round);
           results.add(prefix + ".roundP50Ms", samples.percentileMs(50));
           results.add(prefix + ".roundMaxMs", samples.percentileMs(100));
@@ -157,20 +158,20 @@ final class StandbyLagBenchmark {
     }
   }
 
-  private static LatencySamples measureLag(Balancers cluster, int rate)
+  /** The load must go to the first of the three HAProxys. */
+  static LatencySamples measureLag(
+      List<HaproxyProcess> proxies, StickyClientLoad load, int rate, int seconds)
       throws IOException, InterruptedException {
-    try (StickEntryProbe first = new StickEntryProbe(List.of(cluster.proxies().get(1)));
-        StickEntryProbe second = new StickEntryProbe(List.of(cluster.proxies().get(2)))) {
+    try (StickEntryProbe first = new StickEntryProbe(List.of(proxies.get(1)));
+        StickEntryProbe second = new StickEntryProbe(List.of(proxies.get(2)))) {
       List<Response> responses =
-          cluster
-              .load()
-              .run(
-                  rate,
-                  LAG_SECONDS,
-                  cookie -> {
-                    first.watch(cookie);
-                    second.watch(cookie);
-                  });
+          load.run(
+              rate,
+              seconds,
+              cookie -> {
+                first.watch(cookie);
+                second.watch(cookie);
+              });
       long[] nanos = new long[responses.size()];
       for (int i = 0; i < nanos.length; i++) {
         Response sample = responses.get(i);

@@ -155,7 +155,7 @@ final class StickTableBenchmark {
     cluster.awaitHealthy();
   }
 
-  private static void sendRequests(HaproxyProcess haproxy, List<String> cookies) {
+  static void sendRequests(HaproxyProcess haproxy, List<String> cookies) {
     CompletableFuture<?>[] senders = new CompletableFuture<?>[CONNECTIONS];
     for (int i = 0; i < CONNECTIONS; i++) {
       List<String> share =

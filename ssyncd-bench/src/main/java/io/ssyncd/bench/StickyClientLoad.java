@@ -17,7 +17,7 @@ import java.util.function.Consumer;
  * on its own connection, and its last client serves as a sample.
  */
 final class StickyClientLoad {
-  private static final int GROUPS_PER_SECOND = 200;
+  static final int GROUPS_PER_SECOND = 200;
   private static final int CONNECTIONS = 8;
 
   /** From this rate on, the cookies' numbers start with 2, which HAProxy's rules can test. */
@@ -32,7 +32,8 @@ final class StickyClientLoad {
   private int clients;
   private double lastRate;
 
-  StickyClientLoad(HaproxyProcess haproxy) {
+  StickyClientLoad(HaproxyProcess haproxy, int firstClient) {
+    this.clients = firstClient;
     this.haproxy = haproxy;
   }
 

@@ -14,6 +14,9 @@ import java.util.function.ToDoubleFunction;
  *   <li>{@code CpuPercent}: the CPU time, in percent of one core.
  *   <li>{@code WakeUpsPerSecond}: the voluntary context switches of all threads.
  *   <li>{@code DiskMbPerDay}: the disk writes (see {@link ProcessCounters}), extrapolated to a day.
+ *   <li>{@code ResidentMib}: the resident memory at the window's end.
+ *   <li>{@code PrivateMib}: the anonymous part of it. The rest is page cache that the process maps.
+ *   <li>{@code HaproxyCpuPercent}: the CPU time of the member's HAProxy, if it has one.
  * </ul>
  *
  * <p>{@code rigCpuPercent} is the CPU time of the benchmark's own process and the simulated Pounds.
@@ -22,11 +25,15 @@ final class UsageWindow {
   private static final double MB_PER_DAY_AT_ONE_BYTE_PER_SECOND = 86_400 / 1e6;
 
   private final List<ProcessCounters> members = new ArrayList<>();
+  private final List<ProcessCounters> proxies = new ArrayList<>();
   private final List<ProcessCounters> rig = new ArrayList<>();
 
   UsageWindow(MeasuredCluster cluster) throws IOException {
     for (long pid : cluster.memberPids()) {
       members.add(ProcessCounters.read(pid));
+    }
+    for (long pid : cluster.haproxyPids()) {
+      proxies.add(ProcessCounters.read(pid));
     }
     for (long pid : cluster.simulatorPids()) {
       rig.add(ProcessCounters.read(pid));
@@ -40,18 +47,27 @@ final class UsageWindow {
    * @return the rig's fraction of the CPU time that the rig and the members used together
    */
   double finish(String prefix, BenchmarkResults results) throws IOException {
-    double rigCpu = 0;
-    for (ProcessCounters process : rig) {
-      rigCpu += process.usageUntilNow().cpuPercent();
-    }
-    List<Usage> used = new ArrayList<>();
-    for (ProcessCounters member : members) {
-      used.add(member.usageUntilNow());
-    }
+    double rigCpu = usageOf(rig).stream().mapToDouble(Usage::cpuPercent).sum();
+    List<Usage> used = usageOf(members);
     addMeans(prefix + ".leader", used.subList(0, 1), results);
     addMeans(prefix + ".follower", used.subList(1, used.size()), results);
+    if (!proxies.isEmpty()) {
+      List<Usage> all = usageOf(proxies);
+      results.add(prefix + ".leaderHaproxyCpuPercent", all.get(0).cpuPercent());
+      results.add(
+          prefix + ".followerHaproxyCpuPercent",
+          mean(all.subList(1, all.size()), Usage::cpuPercent));
+    }
     results.add(prefix + ".rigCpuPercent", rigCpu);
     return rigCpu / (rigCpu + used.stream().mapToDouble(Usage::cpuPercent).sum());
+  }
+
+  private static List<Usage> usageOf(List<ProcessCounters> processes) throws IOException {
+    List<Usage> used = new ArrayList<>();
+    for (ProcessCounters process : processes) {
+      used.add(process.usageUntilNow());
+    }
+    return used;
   }
 
   private static void addMeans(String prefix, List<Usage> used, BenchmarkResults results) {
@@ -60,6 +76,8 @@ final class UsageWindow {
     results.add(
         prefix + "DiskMbPerDay",
         mean(used, Usage::writtenBytesPerSecond) * MB_PER_DAY_AT_ONE_BYTE_PER_SECOND);
+    results.add(prefix + "ResidentMib", mean(used, Usage::residentMib));
+    results.add(prefix + "PrivateMib", mean(used, Usage::privateMib));
   }
 
   private static double mean(List<Usage> used, ToDoubleFunction<Usage> field) {
