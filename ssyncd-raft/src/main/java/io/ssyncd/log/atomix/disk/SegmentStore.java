@@ -32,9 +32,6 @@ import org.jspecify.annotations.Nullable;
 public final class SegmentStore implements Closeable {
   private static final int ZEROS_AHEAD_BYTES = 1024 * 1024;
 
-  /** More than any reader's buffer, so that reading the last entry starts no read-ahead. */
-  private static final int MIN_ZEROS_AHEAD_BYTES = 128 * 1024;
-
   /** Zeros are written page by page; the package's description gives the reason. */
   private static final int PAGE_BYTES = 4 * 1024;
 
@@ -80,8 +77,13 @@ public final class SegmentStore implements Closeable {
     private int nextOffset;
   }
 
-  /** The entries of one segment, for a check on another thread. */
-  public record SegmentRange(Path path, long number, long firstIndex, long lastIndex) {}
+  /**
+   * The entries of one segment, for a check on another thread.
+   *
+   * @param appendOffset where the next entry goes, or 0 unless this is the newest segment
+   */
+  public record SegmentRange(
+      Path path, long number, long firstIndex, long lastIndex, int appendOffset) {}
 
   /**
    * Opens a log that {@link RaftLogVerifier} has accepted. Call {@link #eraseStaleBytes} next, and
@@ -195,7 +197,7 @@ public final class SegmentStore implements Closeable {
       createSegment(segment.number + 1);
       segment = newest();
     }
-    if (endOffset + bytesWithEndMarker + MIN_ZEROS_AHEAD_BYTES > zeroedTo) {
+    if (endOffset + bytesWithEndMarker > zeroedTo) {
       writeZerosUpTo(Math.min(endOffset + ZEROS_AHEAD_BYTES, segment.capacity));
     }
     write(buffer, endOffset);
@@ -355,7 +357,15 @@ public final class SegmentStore implements Closeable {
 
   private ByteBuffer readPayload(Segment segment, int offset) throws IOException {
     buffer.clear();
-    fillBuffer(segment, offset, SegmentFile.ENTRY_HEADER_BYTES, FIRST_READ_BYTES);
+    // The kernel may have evicted the page after the last entry. Reading it would start read-ahead,
+    // which then stays ahead of the log for the rest of the segment.
+    int remaining =
+        segment.firstIndex == segments.lastKey() ? endOffset - offset : FIRST_READ_BYTES;
+    fillBuffer(
+        segment,
+        offset,
+        SegmentFile.ENTRY_HEADER_BYTES,
+        Math.max(SegmentFile.ENTRY_HEADER_BYTES, Math.min(remaining, FIRST_READ_BYTES)));
     int length = buffer.getInt(0);
     if (length > 0 && length <= maxEntryBytes) {
       int bytes = SegmentFile.ENTRY_HEADER_BYTES + length;
@@ -418,7 +428,13 @@ public final class SegmentStore implements Closeable {
     List<SegmentRange> ranges = new ArrayList<>();
     long last = Math.min(index, lastIndex);
     for (Segment segment : segments.headMap(last, true).descendingMap().values()) {
-      ranges.add(new SegmentRange(segment.path, segment.number, segment.firstIndex, last));
+      ranges.add(
+          new SegmentRange(
+              segment.path,
+              segment.number,
+              segment.firstIndex,
+              last,
+              segment.number == newest().number ? endOffset : 0));
       last = segment.firstIndex - 1;
     }
     return ranges;
@@ -427,6 +443,9 @@ public final class SegmentStore implements Closeable {
   /** Reads a range as the next start would, and describes its damage, if any. Thread-safe. */
   public @Nullable String findDamage(SegmentRange range) {
     try {
+      if (range.appendOffset > 0) {
+        cacheWithoutReadAhead(range.path, range.appendOffset + ZEROS_AHEAD_BYTES);
+      }
       SegmentFile found =
           SegmentFile.read(range.path, range.number, maxEntryBytes, range.lastIndex);
       return found.firstIndex() == range.firstIndex && found.lastIndex() == range.lastIndex
@@ -436,6 +455,16 @@ public final class SegmentStore implements Closeable {
       return "the file was deleted";
     } catch (IOException e) {
       return SegmentFiles.indicatesDamage(e) ? e.toString() : null;
+    }
+  }
+
+  /** Reads the start of a file backwards, so that a forward scan finds every page in the cache. */
+  private static void cacheWithoutReadAhead(Path path, int bytes) throws IOException {
+    ByteBuffer chunk = ByteBuffer.allocate(SCAN_BYTES);
+    try (FileChannel channel = FileChannel.open(path)) {
+      for (int offset = bytes - bytes % SCAN_BYTES; offset >= 0; offset -= SCAN_BYTES) {
+        int unused = channel.read(chunk.clear(), offset);
+      }
     }
   }
 

@@ -17,6 +17,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Counts the bytes that commits write to an ext4 file system of their own. */
 @Tag("raft")
@@ -25,6 +27,7 @@ class CommitWritesTest {
   private static final long PAGE_BYTES = 4096;
 
   @TempDir Path directory;
+  private final SegmentStore.Cursor cursor = new SegmentStore.Cursor();
   private Path disk;
   private SegmentFileSyncer syncer;
 
@@ -76,6 +79,21 @@ class CommitWritesTest {
     }
   }
 
+  /** A host that is short of memory evicts the zeros ahead of the log before they are used. */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void commitWritesTwoPagesAfterTheCacheWasReclaimed(boolean checkForDamage) throws Exception {
+    try (SegmentStore store = open()) {
+      fill(store);
+      syncer.sync();
+      assertThat(run("dd if=disk/ssyncd-1.log iflag=nocache count=0")).isTrue();
+      if (checkForDamage) {
+        assertThat(store.findDamage(store.rangesUpTo(store.lastIndex()).get(0))).isNull();
+      }
+      assertTwoPagesPerCommit(store);
+    }
+  }
+
   /** A syncer that kept the wrong file open would write only one page. */
   @Test
   void commitReachesTheDiskInANewOrRecreatedSegment() throws Exception {
@@ -115,11 +133,10 @@ class CommitWritesTest {
   }
 
   /** Appends most of a segment, which is enough for read-ahead to reach large folios. */
-  private static void fill(SegmentStore store) throws IOException {
+  private void fill(SegmentStore store) throws IOException {
     for (int i = 0; i < 300; i++) {
       store.append(ByteBuffer.allocate(10_000));
-      assertThat(store.read(store.lastIndex(), new SegmentStore.Cursor()).limit())
-          .isEqualTo(10_000);
+      assertThat(store.read(store.lastIndex(), cursor).limit()).isEqualTo(10_000);
     }
   }
 
@@ -127,7 +144,6 @@ class CommitWritesTest {
     try (AcknowledgedIndexFile acks = AcknowledgedIndexFile.open(disk)) {
       // The first commit also writes the zeros ahead of the log.
       commit(store, acks);
-      assertThat(store.findDamage(store.rangesUpTo(store.lastIndex()).get(0))).isNull();
       long before = writtenBytes();
       for (int i = 0; i < COMMITS; i++) {
         commit(store, acks);
@@ -140,6 +156,7 @@ class CommitWritesTest {
     store.append(ByteBuffer.allocate(150));
     syncer.sync();
     acks.raiseAcknowledgedIndex(1, store.lastIndex(), true);
+    assertThat(store.read(store.lastIndex(), cursor).limit()).isEqualTo(150);
   }
 
   /** The kernel counts a folio when this thread changes it, and again only after it was flushed. */
