@@ -65,6 +65,9 @@ final class StickTableWrite {
   private final ScopeReport.Tally tally;
   private List<SessionRecord> records = List.of();
 
+  /** While this is the applied index, none of the {@link #records} has been deleted. */
+  private long recordsIndex = -1;
+
   /** The indexes of the {@link #records} that were sent. */
   private final BitSet sent = new BitSet();
 
@@ -158,6 +161,7 @@ final class StickTableWrite {
   void writeAll(List<OpaqueKey> changedKeys)
       throws IOException, InterruptedException, FencedException {
     Iterator<OpaqueKey> localKeys = haproxy.keys(scope);
+    recordsIndex = state.appliedIndex();
     records = state.records(scope);
     long startMs = context.config().nowMs();
     long unitMs = records.size() > MAX_RECORDS_FOR_EXACT_ORDER ? 1000 : 10;
@@ -165,7 +169,8 @@ final class StickTableWrite {
     int count = 0;
     for (SessionRecord record : records) {
       step();
-      long age = Math.min(Math.max(0, startMs - record.usedMs()) / unitMs, Integer.MAX_VALUE);
+      long age =
+          Math.min(Math.max(0, startMs / unitMs - record.usedMs() / unitMs), Integer.MAX_VALUE);
       oldestFirst[count] = (-age << Integer.SIZE) | count;
       count++;
     }
@@ -205,8 +210,22 @@ final class StickTableWrite {
       for (int from = 0; from < order.length; from += groupSize) {
         Arrays.sort(order, from, Math.min(order.length, from + groupSize));
       }
+      if (haproxy.tables().isResumingRefill()) {
+        return resumeAt(Math.min(order.length, haproxy.entryCount(scope)), order);
+      }
     }
     return order;
+  }
+
+  /**
+   * Puts the records first that an interrupted refill has probably not reached. The others follow
+   * backwards, because any that HAProxy lacks are most likely near that position.
+   */
+  private static int[] resumeAt(int position, int[] order) {
+    int[] resumed = new int[order.length];
+    int unsent = order.length - position;
+    Arrays.setAll(resumed, i -> order[i < unsent ? position + i : order.length - 1 - i]);
+    return resumed;
   }
 
   private boolean hasRoomFor(long entries) {
@@ -313,7 +332,8 @@ final class StickTableWrite {
   /** Checks the queue first, because a deletion leaves it only after it was applied. */
   private boolean isDeleted(SessionRecord record) {
     return context.preferLocal()
-        && (haproxy.isBeingDeleted(record.key()) || state.get(record.key()) == null);
+        && (haproxy.isBeingDeleted(record.key())
+            || (state.appliedIndex() != recordsIndex && state.get(record.key()) == null));
   }
 
   /**

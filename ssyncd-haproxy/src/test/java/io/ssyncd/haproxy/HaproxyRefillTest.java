@@ -8,6 +8,7 @@ import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.SessionSink;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
@@ -73,7 +74,14 @@ class HaproxyRefillTest extends HaproxyFixture {
     String server = standby.haproxy.visit(List.of("newcomer")).get(0);
     cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(key("k0")));
 
-    ScopeReport report = standby.sync();
+    SessionSink sink = standby.endpoint.sink();
+    WriteOrder.Fence sendsMissingEntriesFirst =
+        () ->
+            sink.left().orElseThrow() > ENTRIES / 3
+                || standby.link().tables().size() > ENTRIES * 0.9;
+    ScopeReport report =
+        standby.write(
+            WriteOrder.ofStandbySync(cluster.table(), Set.of(), sendsMissingEntriesFirst));
 
     assertThat(report.complete()).isTrue();
     assertThat(report.applied() + report.unchanged()).isEqualTo(ENTRIES - 1);

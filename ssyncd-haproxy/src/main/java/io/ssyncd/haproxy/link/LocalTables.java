@@ -113,6 +113,7 @@ public final class LocalTables implements MirroredTables {
   private final long connectedNanos;
   private boolean fullWriteStarted;
   private boolean fullWriteRunning;
+  private boolean resumingRefill;
   private boolean withheldChanges;
   private boolean releasingChanges;
   private boolean deletionsRefused;
@@ -440,6 +441,7 @@ public final class LocalTables implements MirroredTables {
 
   /** Call while the {@link PeerWriter} is open and no full read is running. */
   public void onFullWriteStarted() {
+    resumingRefill = fullWriteStarted && startedEmpty;
     fullWriteStarted = true;
     fullWriteRunning = true;
     advance(LateTransfer.REPAIR_DUE, LateTransfer.REPAIRING);
@@ -455,6 +457,13 @@ public final class LocalTables implements MirroredTables {
       predecessor = null;
       replaced.onRepaired();
     }
+  }
+
+  /**
+   * Returns whether this write continues an interrupted refill. Needs an open {@link PeerWriter}.
+   */
+  public boolean isResumingRefill() {
+    return resumingRefill && !written;
   }
 
   void onWriterClosed() {

@@ -229,6 +229,8 @@ public final class PeerWriter implements AutoCloseable {
   /** Lets the link handle live updates and heartbeats. Call every few milliseconds. */
   public void yieldToLink() throws IOException, InterruptedException {
     if (mayBlock) {
+      // HAProxy need not wait for a full buffer while the write only compares entries.
+      connection.sendWhatFits();
       runUnlocked(() -> true);
     }
   }
