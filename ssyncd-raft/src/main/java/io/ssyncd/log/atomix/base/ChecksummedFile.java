@@ -9,6 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
@@ -19,6 +20,8 @@ import org.jspecify.annotations.Nullable;
 public final class ChecksummedFile {
   /** A write flushes the content and then the directory. */
   public static final int FLUSHES_PER_WRITE = 2;
+
+  private static final int SECTOR_BYTES = 512;
 
   private final Path file;
   private final Path directory;
@@ -68,19 +71,45 @@ public final class ChecksummedFile {
   /** Replaces the content atomically, and syncs it to disk. */
   public void write(byte[] content) {
     Path tempFile = file.resolveSibling(file.getFileName() + ".new");
-    ByteBuffer all = ByteBuffer.allocate(Integer.BYTES + content.length);
-    all.putInt(checksum(content)).put(content);
+
     try {
       new DiskReserve(directory)
           .write(
               () -> {
-                AtomicFile.replace(file, tempFile, all.array(), AtomicFile.FsyncMode.CONTENT);
+                AtomicFile.replace(
+                    file, tempFile, withChecksum(content), AtomicFile.FsyncMode.CONTENT);
                 return file;
               });
     } catch (IOException e) {
       throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
     }
     syncDirectory();
+  }
+
+  /**
+   * Replaces the content in place if its size is unchanged and fits into one sector. That saves the
+   * file system's two journal commits. A disk that tears a sector can damage the file, so the
+   * caller must be able to do without it.
+   */
+  public void overwrite(byte[] content) {
+    byte[] all = withChecksum(content);
+    if (all.length > SECTOR_BYTES || file.toFile().length() != all.length) {
+      write(content);
+      return;
+    }
+    try {
+      new DiskReserve(directory)
+          .write(() -> Files.write(file, all, StandardOpenOption.WRITE, StandardOpenOption.DSYNC));
+    } catch (IOException e) {
+      throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
+    }
+  }
+
+  private static byte[] withChecksum(byte[] content) {
+    return ByteBuffer.allocate(Integer.BYTES + content.length)
+        .putInt(checksum(content))
+        .put(content)
+        .array();
   }
 
   /** Deletes the file if it exists, and syncs the directory. */

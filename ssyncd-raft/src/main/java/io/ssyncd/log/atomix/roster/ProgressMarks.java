@@ -95,7 +95,7 @@ public final class ProgressMarks {
     FieldWriter to = new FieldWriter().writeU8(VERSION).writeU8(copy.size());
     copy.forEach((name, mark) -> to.writeName(name).writeI64(mark));
     try {
-      file.write(to.toByteArray());
+      file.overwrite(to.toByteArray());
     } catch (UncheckedIOException e) {
       if (!lastWriteFailed) {
         log.warn("{}. A rolled-back data directory may go undetected.", e.getMessage());
