@@ -70,6 +70,12 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   private volatile @Nullable AtomicLong remaining;
   private volatile Runnable writeRequestHandler = () -> {};
 
+  /** Whether a write has forwarded the changes from before the daemon's start. */
+  private volatile boolean outageForwarded;
+
+  /** Whether that write ran without the VIP, so that it has also erased the doubtful entries. */
+  private volatile boolean outageSettled;
+
   HaproxySink(
       MemberRuntime runtime, HaproxyConfig config, HaproxyLink link, BalancerMonitor monitor) {
     this.fullTables = new FullTables(runtime);
@@ -156,6 +162,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     try (PeerWriter haproxy = link.tryOpenWriter()) {
       if (haproxy != null
           && changed.hasAtMost(MAX_KEYS_WITHOUT_BLOCKING)
+          && !mustReconcileOutage(order)
           && !needsFullWrite(haproxy.tables())) {
         return Optional.of(writePendingChanges(haproxy, order, /* byOperator= */ false));
       }
@@ -205,6 +212,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     boolean full =
         keys == null
             || byOperator
+            || mustReconcileOutage(order)
             || needsFullWrite(tables)
             || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
     try {
@@ -225,6 +233,8 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
               full);
       if (full) {
         tables.onFullWriteCompleted();
+        outageForwarded |= order.isStandbySync();
+        outageSettled |= order.targetsIdleStandby();
       }
       if (config.activeActive() && order.table().isLastKnown()) {
         // This write may only have added entries, because the replica had not caught up.
@@ -236,6 +246,13 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       changed.restore(keys);
       throw e;
     }
+  }
+
+  /** A leader and an active-active balancer replicate such changes whenever they read them. */
+  private boolean mustReconcileOutage(WriteOrder order) {
+    return !config.activeActive()
+        && order.isStandbySync()
+        && !(order.targetsIdleStandby() ? outageSettled : outageForwarded);
   }
 
   /** Learns a new process's server IDs and table sizes, and what was cleared before its reload. */
@@ -330,6 +347,12 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     if (full && !order.dryRun() && order.scopes().isEmpty() && !tables.isWritten()) {
       // Clients need not wait for the read-back. After a failure, the readiness check retries.
       context.haproxy().runUnlocked(() -> monitor.admin.releaseHold(tables));
+    }
+    if (full && mustReconcileOutage(order)) {
+      for (StickTableWrite write : writes) {
+        write.reconcileOutage();
+      }
+      context.haproxy().flush();
     }
     if (full) {
       readBack(context.haproxy(), writes);

@@ -59,6 +59,10 @@ final class StickTableWrite {
   private final Context context;
   private final PeerWriter haproxy;
   private final boolean activeActive;
+
+  /** Whether the records' ages rest on a wall clock that no other member has confirmed. */
+  private final boolean agesUnconfirmed;
+
   private final TableView state;
   private final Scope scope;
   private final TableLayout layout;
@@ -93,6 +97,7 @@ final class StickTableWrite {
     this.haproxy = context.haproxy();
     this.activeActive = context.config().activeActive();
     this.state = context.order().table();
+    this.agesUnconfirmed = state.isLastKnown() && !context.config().clock().knowsOtherClocks();
     this.scope = scope;
     this.layout = layout;
     this.tally = new ScopeReport.Tally(scope);
@@ -233,6 +238,23 @@ final class StickTableWrite {
     return tables.sizeLimit(scope) < Integer.MAX_VALUE && !tables.mayEvict(scope, entries);
   }
 
+  /**
+   * Forwards the changes that HAProxy made while the daemon was down. An entry that the cluster may
+   * have deleted is erased instead, unless clients may depend on it here. Call after {@link
+   * #writeAll}.
+   */
+  void reconcileOutage() throws IOException, InterruptedException, FencedException {
+    for (Iterator<OpaqueKey> keys = haproxy.keys(scope); keys.hasNext(); ) {
+      step();
+      LocalEntry local = haproxy.get(keys.next());
+      if (local != null
+          && !haproxy.forwardFromOutage(local, state)
+          && context.order().targetsIdleStandby()) {
+        erase(local);
+      }
+    }
+  }
+
   private void eraseIfStale(OpaqueKey key) throws IOException, InterruptedException {
     LocalEntry local = state.get(key) == null ? haproxy.get(key) : null;
     if (local != null
@@ -247,7 +269,7 @@ final class StickTableWrite {
 
   private void erase(LocalEntry local) throws IOException, InterruptedException {
     OpaqueKey key = local.entry().key();
-    if (!local.isErasable() || local.entry().isExpiredAt(nowMs)) {
+    if (!local.isErasable() || local.entry().isExpiredAt(nowMs) || mayOnlySeemOlder(local)) {
       return;
     }
     tally.removed(1);
@@ -351,7 +373,9 @@ final class StickTableWrite {
 
   private void put(StickEntry entry, @Nullable LocalEntry local)
       throws IOException, InterruptedException {
-    haproxy.put(withLocalServerId(entry, local), local, nowMs);
+    // HAProxy cannot store a time in the future, so the next read would look like a client's use.
+    boolean inFuture = agesUnconfirmed && entry.usedMs() > nowMs;
+    haproxy.put(withLocalServerId(inFuture ? entry.withUsedMs(nowMs) : entry, local), local, nowMs);
   }
 
   private StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local)
@@ -405,11 +429,28 @@ final class StickTableWrite {
         || (replacePlaceholder && haproxy.tables().isPlaceholder(local.entry(), converted))) {
       return converted;
     }
+    if (mayOnlySeemOlder(local)
+        && !local.entry().hasSameDataAs(converted)
+        && !haproxy
+            .tables()
+            .provisionalEntries()
+            .start()
+            .mayBeProvisional(local.entry().usedMs())) {
+      return null;
+    }
     // The HAProxy of a new leader or a lone balancer may have served clients while its daemon was
     // down.
     boolean mayHaveServed = context.order().promotion() || state.isLastKnown();
     boolean preferLocal = context.preferLocal() || (mayHaveServed && local.wasUsedAtUnknownTime());
     return local.isOutdatedBy(converted, preferLocal) ? converted : null;
+  }
+
+  /** A clock that is behind makes HAProxy's own changes look older than every record and purge. */
+  private boolean mayOnlySeemOlder(LocalEntry local) {
+    return agesUnconfirmed
+        && local.hasTime()
+        && local.hasTrustedServer()
+        && !local.isWrittenBySsyncd();
   }
 
   boolean needsReadBack() {

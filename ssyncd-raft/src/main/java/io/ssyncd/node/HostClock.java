@@ -188,6 +188,11 @@ public final class HostClock {
     }
   }
 
+  /** Returns whether this process has measured the clock of any other member. */
+  public synchronized boolean knowsOtherClocks() {
+    return !peerClockOffsetsMs.isEmpty();
+  }
+
   private void recordForwardClockStep(long atMs, long sizeMs) {
     forwardSteps.merge(atMs, sizeMs, Long::sum);
     if (forwardSteps.size() > MAX_STEPS) {

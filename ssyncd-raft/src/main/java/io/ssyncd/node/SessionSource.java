@@ -52,7 +52,8 @@ public interface SessionSource {
    * source must not disturb those writes or report them as client activity.
    *
    * <p>The source may be stopped or running when this method is called. It must lose no change
-   * while it switches modes.
+   * while it switches modes. Once a restarted member has caught up, it calls this method with a
+   * time from before its restart, so that the source can report what clients did meanwhile.
    *
    * @param sinceMs records that were last used before this time must not be reported. For a proxy,
    *     this is {@linkplain HostClock#clusterTimeMillis cluster time}, the median of the members'

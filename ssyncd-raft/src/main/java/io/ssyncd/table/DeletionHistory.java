@@ -26,6 +26,12 @@ final class DeletionHistory {
   static final int MAX_DELETIONS = 65_536;
 
   private static final long NEVER = Long.MIN_VALUE;
+
+  /**
+   * Precedes every use, and leaves room for clock offsets. It applies until a snapshot is loaded.
+   */
+  private static final long ALWAYS = Long.MIN_VALUE / 2;
+
   private static final String ALL_FARMS = "";
 
   private final Map<SessionKey, Long> deletedAtMsByKey = new LinkedHashMap<>();
@@ -34,7 +40,7 @@ final class DeletionHistory {
   private final Map<String, Long> clearedAtMsByFarm = new LinkedHashMap<>();
 
   /** No deletion of a record other than a Pound session is missing after this time. */
-  private long completeSinceMs = NEVER;
+  private long completeSinceMs = ALWAYS;
 
   private long lastStickTimeMs = NEVER;
 

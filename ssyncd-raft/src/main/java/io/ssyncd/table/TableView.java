@@ -39,8 +39,8 @@ public interface TableView {
 
   /**
    * Returns the time after which {@link #droppedAtMs} misses no deletion, or empty if there is
-   * none. A restart, a snapshot from the leader, a {@code clear}, a restore and a forgotten
-   * deletion each advance it. It does not apply to Pound sessions.
+   * none. A loaded snapshot, a {@code clear}, a restore and a forgotten deletion each advance it.
+   * It does not apply to Pound sessions.
    */
   default OptionalLong deletionsKnownSinceMs() {
     return OptionalLong.empty();

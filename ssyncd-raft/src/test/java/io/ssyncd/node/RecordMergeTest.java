@@ -178,11 +178,23 @@ class RecordMergeTest {
   @Test
   void discardsSessionsCreatedOnFollowerWithoutVip() throws Exception {
     startWithVipOnB();
-    cluster.farmEndpoint("c").putRecord(session("health-check", 5));
+    time.runFor(Duration.ofSeconds(1));
+    cluster
+        .farmEndpoint("c")
+        .putRecord(session("health-check", time.runtime().currentTimeMillis()));
 
     time.awaitThat(() -> metric("c", "sessions_without_vip") == 1);
     assertThat(forwardQueueDepth("c")).isZero();
     assertThat(replicatedSession("a", "health-check")).isNull();
+  }
+
+  @Test
+  void forwardsSessionFromBeforeTheDaemonsStartWithoutVip() throws Exception {
+    long before = time.runtime().currentTimeMillis() - 60_000;
+    startWithVipOnB();
+    cluster.farmEndpoint("c").putRecord(session("k", before));
+
+    cluster.awaitSessionCountOnAll(1);
   }
 
   @Test

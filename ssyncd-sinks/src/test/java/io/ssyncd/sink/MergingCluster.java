@@ -14,6 +14,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.net.InetAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -32,6 +33,7 @@ public final class MergingCluster implements AutoCloseable {
   private static final InetAddress VIP = InetAddress.getLoopbackAddress();
 
   public final TestCluster nodes;
+  private final Path directory;
   private final Feed feed;
 
   /**
@@ -44,6 +46,7 @@ public final class MergingCluster implements AutoCloseable {
   public MergingCluster(
       Path directory, Feed feed, boolean standbySync, Function<String, Endpoint> open)
       throws LogRefusedException {
+    this.directory = directory;
     this.feed = feed;
     Kind kind = feed.kind();
     nodes = new TestCluster(directory, MEMBERS.toArray(String[]::new));
@@ -130,6 +133,21 @@ public final class MergingCluster implements AutoCloseable {
             .filter(metric -> metric.name().equals("sessions_forwarded"))
             .mapToDouble(Figure::value)
             .sum();
+  }
+
+  /**
+   * Stops a member once it has recorded that it was up to date, as every established member has.
+   */
+  public void stopEstablished(String name) {
+    until("a saved time", () -> Files.exists(directory.resolve(name).resolve("current")));
+    nodes.stop(name);
+  }
+
+  /** Starts a member so late that its usual look back misses the records of its outage. */
+  public void startLate(String name) throws LogRefusedException {
+    long nowMs = System.currentTimeMillis();
+    until("older records", () -> System.currentTimeMillis() - nowMs > 3000);
+    nodes.start(name);
   }
 
   @Override

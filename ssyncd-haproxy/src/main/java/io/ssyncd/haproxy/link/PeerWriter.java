@@ -8,6 +8,7 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.util.Iterator;
 import java.util.Objects;
@@ -171,6 +172,11 @@ public final class PeerWriter implements AutoCloseable {
         && !entry.hasSameDecisionsAs(replicated.convertTo(entry.layout(), entry))) {
       connection.publisher.put(entry);
     }
+  }
+
+  /** See {@link io.ssyncd.haproxy.table.ChangePublisher#forwardFromOutage}. */
+  public boolean forwardFromOutage(LocalEntry local, TableView state) {
+    return connection.publisher.forwardFromOutage(local, state);
   }
 
   /** Blanks an entry, and returns whether HAProxy had it. */

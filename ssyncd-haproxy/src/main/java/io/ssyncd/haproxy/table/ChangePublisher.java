@@ -38,7 +38,13 @@ public final class ChangePublisher {
   private long deferredOverflows;
   private volatile @Nullable Intake leader;
   private @Nullable StandbyIntake standby;
+
+  /** A read forwards no entry from before this time. {@link #forwardFromOutage} does that. */
   private long standbySinceMs;
+
+  /** When the previous daemon last replicated, if that is known. */
+  private long outageBeganMs = StickEntry.UNKNOWN_TIME;
+
   private boolean readStartedAsLeader;
 
   /** Whether a whole read has run in this term, which has found what was lost on the standby. */
@@ -61,7 +67,8 @@ public final class ChangePublisher {
     flushDeferred();
     leader = newLeader;
     standby = newStandby;
-    standbySinceMs = sinceMs;
+    outageBeganMs = newStandby != null && sinceMs < standbySinceMs ? sinceMs : outageBeganMs;
+    standbySinceMs = Math.max(standbySinceMs, sinceMs);
     readStartedAsLeader = false;
     verifiedAsLeader = false;
     pendingDeletions.clear();
@@ -139,6 +146,42 @@ public final class ChangePublisher {
     if (state == null || !(ingesting || newOnStandby) || deferred.containsKey(entry.key())) {
       return false;
     }
+    return publishUnlessOutdated(local, state);
+  }
+
+  /**
+   * Forwards what clients did with an entry before this standby had caught up.
+   *
+   * @return false if the cluster lacks the entry, and this member may have missed its deletion
+   */
+  public synchronized boolean forwardFromOutage(LocalEntry local, TableView state) {
+    StickEntry entry = local.entry();
+    if (standby == null
+        || local.isWrittenBySsyncd()
+        || !local.isErasable()
+        || entry.isExpiredAt(config.nowMs())) {
+      return true;
+    }
+    if (state.get(entry.key()) == null) {
+      long usedMs = local.wasUsedAtUnknownTime() ? outageBeganMs : entry.usedMs();
+      if (usedMs < standbySinceMs
+          && usedMs <= state.deletionsKnownSinceMs().orElse(Long.MAX_VALUE)) {
+        return false;
+      }
+      if (!local.hasTime() && local.hasTrustedServer() && !local.isStaleCopy(state)) {
+        // With the current time, it would count as a use without the VIP.
+        put(entry.withUsedMs(standbySinceMs));
+        return true;
+      }
+    }
+    publishUnlessOutdated(local, state);
+    return true;
+  }
+
+  /** Returns whether the entry is outdated, so that a write must replace or erase it. */
+  private boolean publishUnlessOutdated(LocalEntry local, TableView state) {
+    StickEntry entry = local.entry();
+    boolean ingesting = isIngesting();
     StickEntry replicated = StickEntryCodec.decode(state.get(entry.key()), entry.layout());
     if (replicated == null) {
       if (local.isStaleCopy(state)) {

@@ -11,6 +11,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.node.runtime.SimulatedRuntime;
@@ -18,9 +19,12 @@ import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.InMemoryReplicatedState;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,6 +35,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the real endpoint against the model of HAProxy, on virtual time. */
 class SimulatedEndpointTest {
@@ -50,14 +56,27 @@ class SimulatedEndpointTest {
     final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
 
     final class Balancer {
-      final SimulatedRuntime daemon = simulator.newProcess("daemon");
+      SimulatedRuntime daemon = simulator.newProcess("daemon");
       final HaproxyModel haproxy;
-      final Endpoint endpoint;
+      Endpoint endpoint;
+      boolean holdsVip;
 
       Balancer(String... servers) {
         haproxy =
             new HaproxyModel(simulator, new HaproxyModel.Config(List.of(servers), 10_000, EXPIRE));
         haproxy.start();
+        endpoint = haproxy.endpointsFor(daemon, /* activeActive= */ false).open(HaproxyLink.FEED);
+      }
+
+      void killDaemon() {
+        daemon.kill();
+        haproxy.closeClientConnections();
+        simulator.runFor(Duration.ofSeconds(5));
+      }
+
+      void startDaemon() {
+        simulator.runFor(Duration.ofSeconds(5));
+        daemon = simulator.newProcess("next daemon");
         endpoint = haproxy.endpointsFor(daemon, /* activeActive= */ false).open(HaproxyLink.FEED);
       }
 
@@ -74,7 +93,11 @@ class SimulatedEndpointTest {
       void sync() throws Exception {
         endpoint
             .sink()
-            .write(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
+            .write(
+                holdsVip
+                    ? WriteOrder.ofStandbySyncToLiveProxy(
+                        cluster.table(), Set.of(), WriteOrder.Fence.NONE)
+                    : WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
       }
 
       /** Offers the new commits to the sink, and returns whether it wrote them without blocking. */
@@ -88,7 +111,6 @@ class SimulatedEndpointTest {
       /** Returns the growing list of the records that this standby offers to the leader. */
       List<SessionRecord> follow() throws Exception {
         List<SessionRecord> offered = new ArrayList<>();
-        sync();
         link()
             .startReportingLocalChangesAsFollower(
                 new StandbyIntake() {
@@ -108,6 +130,7 @@ class SimulatedEndpointTest {
                   }
                 },
                 daemon.currentTimeMillis());
+        sync();
         return offered;
       }
 
@@ -504,6 +527,73 @@ class SimulatedEndpointTest {
     standby.sync();
 
     assertThat(offered).map(Data::of).containsExactly(new Data(server, 0));
+  }
+
+  @Test
+  void restartedStandbyForwardsTheChangesOfItsOutageButNoDeletedEntry() throws Exception {
+    Site.Balancer old = site.new Balancer("a").lead();
+    old.populate(1);
+    SessionKey deleted = site.onlyRecord().key();
+    old.populate(3);
+    old.killDaemon();
+    old.haproxy.visit("new");
+    old.haproxy.command("set table shop key client1 data.gpt0 1");
+    long deletedMs = old.daemon.currentTimeMillis();
+    site.cluster.table().setStickTableTime(realMs -> deletedMs);
+    site.cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(deleted));
+    old.startDaemon();
+
+    assertThat(old.follow())
+        .noneMatch(record -> record.key().equals(deleted))
+        .map(Data::of)
+        .containsOnly(new Data("a", 0), new Data("a", 1));
+    assertThat(old.haproxy.assignments()).containsOnlyKeys("client1", "client2", "new");
+  }
+
+  @Test
+  void entryWhoseDeletionASnapshotMayHideIsErasedOnceTheVipHasLeft() throws Exception {
+    Site.Balancer old = site.new Balancer("a").lead();
+    old.populate(2);
+    old.killDaemon();
+    old.haproxy.visit("doubtful");
+    ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+    site.cluster.table().writeSnapshot(snapshot);
+    site.cluster.table().readSnapshot(new ByteArrayInputStream(snapshot.toByteArray()));
+    old.startDaemon();
+
+    old.holdsVip = true;
+    List<SessionRecord> offered = old.follow();
+    assertThat(old.haproxy.serverOf("doubtful")).isEqualTo("a");
+    old.holdsVip = false;
+    old.sync();
+
+    assertThat(old.haproxy.assignments()).containsOnlyKeys("client0", "client1");
+    assertThat(offered).isEmpty();
+  }
+
+  @ParameterizedTest
+  @ValueSource(longs = {3_600_000, -3_600_000})
+  void loneDaemonWithAWrongClockNeitherRevertsNorErasesEntries(long behindMs) throws Exception {
+    Site.Balancer lone = site.new Balancer("a").lead();
+    lone.populate(1);
+    lone.killDaemon();
+    lone.haproxy.visit("new");
+    lone.haproxy.command("set table shop key client0 data.gpt0 1");
+    site.cluster.applyAsIfCommittedByAnotherMember(
+        new Mutation.Put(site.onlyRecord().later(behindMs)));
+    lone.startDaemon();
+
+    lone.endpoint
+        .sink()
+        .write(
+            WriteOrder.ofOperatorRequest(
+                ClockAdjustedTableView.ofLastKnown(lone.daemon, site.cluster::table, kind -> 0),
+                Set.of(),
+                WriteOrder.Fence.NONE));
+    site.simulator.runFor(TIMEOUT);
+
+    assertThat(lone.haproxy.tagOf("client0")).isOne();
+    assertThat(lone.haproxy.assignments()).containsOnlyKeys("client0", "new");
   }
 
   @Test

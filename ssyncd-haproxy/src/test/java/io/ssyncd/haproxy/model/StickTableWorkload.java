@@ -417,13 +417,9 @@ final class StickTableWorkload {
                   && done
                   && (local.equals(Data.NONE) || usedWhileCutOff);
           require(
-              racedWithPurge
-                  || (!activeActive
-                      && users.contains(balancer)
-                      && daemonDownMs[balancer.index] >= settledMs
-                      && balancer.index != leader),
+              racedWithPurge,
               "is " + local + " on " + balancer + ", but committed as " + committed);
-          site.count(racedWithPurge ? limit : Exemption.STANDBY_KEEPS_LOST_CHANGE);
+          site.count(Exemption.PURGED_CLIENT_RETURNED);
           // A failover would revive that version, so the client takes no further part.
           clients.set(clients.indexOf(this), new Client(number + CLIENTS));
           return;

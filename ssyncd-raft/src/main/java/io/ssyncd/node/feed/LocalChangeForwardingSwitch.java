@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * while this member replicates the proxy's changes as the leader.
  *
  * <p>Kernel tables must be polled. They are therefore in standby mode only while this host holds
- * the VIP, and briefly after it has lost the VIP or stopped replicating as the leader.
+ * the VIP, and briefly after it has restarted, lost the VIP or stopped replicating as the leader.
  *
  * <p>Only the node thread changes the mode.
  */
@@ -171,6 +171,22 @@ public final class LocalChangeForwardingSwitch {
       local.invokeEndpoint(end -> end.source().stop());
     } else {
       neededUntilNanos = runtime.nanoTime() + LINGER.toNanos();
+      startStandbyMode(to);
+    }
+  }
+
+  /**
+   * Has the source report the records that clients used while the daemon was down, because this
+   * host may have held the VIP then. A leader that replicates has adopted them already.
+   */
+  public void reportRecordsUsedSince(long outageBeganNanos) {
+    ForwardingQueue to = queue;
+    if (to != null && mode != LocalChangeCaptureMode.INGESTING) {
+      long now = runtime.nanoTime();
+      Duration age = STARTUP_REPORT_WINDOW.plusNanos(now - outageBeganNanos);
+      sinceMs = runtime.hostClock().recordTimeMillis(local.feed().kind()) - age.toMillis();
+      neededUntilNanos = now + LINGER.toNanos();
+      mode = LocalChangeCaptureMode.STANDBY;
       startStandbyMode(to);
     }
   }

@@ -4,8 +4,10 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeeds;
@@ -21,10 +23,13 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
@@ -40,10 +45,6 @@ import org.jspecify.annotations.Nullable;
  * itself.
  */
 public final class RecordMergeCoordinator implements TableListener {
-  /**
-   * A practically infinite "time since this host last held the VIP", for a host that never held it.
-   */
-  private static final Duration NEVER = Duration.ofDays(365 * 100);
 
   /** Three idle ticks. A longer gap means that the daemon was paused. */
   private static final Duration MAX_TICK_GAP = Duration.ofMillis(1500);
@@ -76,7 +77,17 @@ public final class RecordMergeCoordinator implements TableListener {
   private final AtomicBoolean sendScheduled = new AtomicBoolean();
   private volatile boolean heldVipAtLastTick;
   private volatile @Nullable Long lastTickNanos;
-  private volatile @Nullable Long vipLeftNanos;
+  private volatile long vipLeftNanos;
+
+  /** When the previous daemon was last up to date, or null on a new member. */
+  private final @Nullable Long outageBeganNanos;
+
+  /**
+   * Feeds can open after the catch-up. One that an operator starts later has no outage to report.
+   */
+  private final GracePeriod feedsOpening = new GracePeriod(Duration.ofSeconds(30));
+
+  private final Set<Feed> outageReported = new HashSet<>();
 
   /**
    * Whether another forwarding attempt is already scheduled. Accessed only on the ingest thread.
@@ -107,6 +118,12 @@ public final class RecordMergeCoordinator implements TableListener {
     this.cluster = cluster;
     this.leading = leading;
     this.threads = context.threads();
+    ReplicaFreshness freshness = cluster.replica().freshness();
+    this.outageBeganNanos =
+        freshness.wasNeverUpToDate()
+            ? null
+            : runtime.nanoTime()
+                - TimeUnit.MILLISECONDS.toNanos(freshness.millisSinceLastUpToDate());
   }
 
   public void addForwarderIfSupported(LocalFeed local) {
@@ -147,8 +164,15 @@ public final class RecordMergeCoordinator implements TableListener {
     }
     heldVipAtLastTick = cluster.mayHoldVip();
     lastTickNanos = runtime.nanoTime();
+    // Older records can be compared only with a replica that has caught up.
+    boolean caughtUp = cluster.replica().isCaughtUp();
+    Long outage =
+        !feedsOpening.update(caughtUp, runtime.nanoTime()) && caughtUp ? outageBeganNanos : null;
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
+        if (outage != null && outageReported.add(local.feed())) {
+          local.changeForwardingSwitch().reportRecordsUsedSince(outage);
+        }
         local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
       }
     }
@@ -179,19 +203,17 @@ public final class RecordMergeCoordinator implements TableListener {
     }
   }
 
-  /** The proxy keeps serving while the daemon is paused, and the VIP can come and go meanwhile. */
+  /** The proxy keeps serving while the daemon is down or paused, and the VIP can come and go. */
   private boolean mayHaveHeldVipSinceLastTick() {
     Long last = lastTickNanos;
-    return heldVipAtLastTick
-        || (last != null && runtime.nanoTime() - last > MAX_TICK_GAP.toNanos());
+    return heldVipAtLastTick || last == null || runtime.nanoTime() - last > MAX_TICK_GAP.toNanos();
   }
 
   private Duration timeSinceThisHostHeldVip() {
     if (cluster.mayHoldVip() || mayHaveHeldVipSinceLastTick()) {
       return Duration.ZERO;
     }
-    Long left = vipLeftNanos;
-    return left == null ? NEVER : Duration.ofNanos(runtime.nanoTime() - left);
+    return Duration.ofNanos(runtime.nanoTime() - vipLeftNanos);
   }
 
   private void onForwardingRetryTimerExpired() {

@@ -9,11 +9,12 @@
  *
  * <ul>
  *   <li>Detect: a member always monitors its proxies. It polls its xt_recent tables and nftables
- *       maps while it holds the VIP or replicates as the leader, and for 15 s afterwards.
+ *       maps while it holds the VIP or replicates as the leader, and for 15 s afterwards or after a
+ *       restart.
  *   <li>Filter: a follower forwards a proxy's session only if the session was used while the
  *       follower held the VIP. This excludes sessions that health checks create on a standby. A
  *       follower that cannot tell whether it holds the VIP forwards every session that is used, as
- *       it does for the time in which its daemon was paused.
+ *       it does for the time in which its daemon was paused or down.
  *   <li>Queue: the follower queues up to 262,144 records and 48 MiB in memory per farm, table or
  *       map.
  * </ul>

@@ -50,9 +50,6 @@ public enum Exemption {
   /** readiness.md: the status accepts a stopped Pound that has never run on that standby. */
   PROXY_MAY_RUN_ONLY_ON_LEADER,
 
-  /** limitations.md, "HAProxy": a standby keeps a newer version that was never replicated. */
-  STANDBY_KEEPS_LOST_CHANGE,
-
   /**
    * limitations.md: a new daemon had a wrong clock before it reached a leader. The history ends at
    * the first client that this affects.

@@ -427,12 +427,19 @@ final class Oracle {
       }
       for (Host host : site.balancers()) {
         require(
-            (client.committedServer == null && !client.purged)
+            (client.committedServer == null && !client.purged && mayStayUnreplicated(client))
                 || Objects.equals(client.committedServer, host.proxy.serverOf(number)),
             number,
             "The proxy of " + host + " has not converged for client %d.");
       }
     }
+  }
+
+  /** Only HAProxy erases a doubtful session, and even it can keep one that was idle at a purge. */
+  private boolean mayStayUnreplicated(Client client) {
+    return site.proxies.feed().kind() != Kind.HAPROXY
+        || client.lastRequestNanos - lastPurgeNanos <= CATCH_UP_NANOS
+        || client.balancerMissedPurge;
   }
 
   /** A purge of any client can discard the idle sessions that were not replicated by then. */

@@ -118,6 +118,16 @@ class NftMergeTest {
   }
 
   @Test
+  void restartedStandbyForwardsTheElementsOfItsOutage() throws Exception {
+    start(true);
+    cluster.stopEstablished("b");
+    hosts.get("b").sendUdpPacketsToSelf(FIRST, 1);
+    cluster.startLate("b");
+
+    until("the leader has it", () -> packetMarkOf("a", FIRST).equals("b"));
+  }
+
+  @Test
   void outOfSyncFollowerCannotMoveClientToAnotherBackend() throws Exception {
     start(false);
     hosts.get("a").sendUdpPacketsToSelf(FIRST, 1);

@@ -236,6 +236,17 @@ class PoundMergeTest {
   }
 
   @Test
+  void restartedStandbyForwardsTheSessionsOfItsOutage() throws Exception {
+    start(true, Adopt.NEWER);
+    cluster.stopEstablished("b");
+    addSession("b", "outage", 1);
+    cluster.startLate("b");
+
+    until("the leader's Pound has it", () -> backendsInPound("a").containsKey("outage"));
+    assertThat(replicatedBackends("a")).containsExactly(Map.entry("outage", "127.0.0.2"));
+  }
+
+  @Test
   void leaderNeverMergesFollowerSessionsIfMergingIsDisabled() throws Exception {
     start(true, Adopt.NEVER);
     cluster.assignVipTo("a", "b");

@@ -67,6 +67,15 @@ class RecentMergeTest {
   }
 
   @Test
+  void restartedStandbyForwardsTheEntriesOfItsOutage() throws Exception {
+    cluster.stopEstablished("b");
+    hosts.get("b").sendUdpPacketsToSelf(CLIENTS.get(0), 1);
+    cluster.startLate("b");
+
+    until("the leader has it", () -> hasKernelRow("a", CLIENTS.get(0)));
+  }
+
+  @Test
   void followerForwardsOnlyEntriesCreatedByTraffic() throws Exception {
     hosts.get("a").sendUdpPacketsToSelf(CLIENTS.get(0), 1);
     until("c has the first client", () -> hasKernelRow("c", CLIENTS.get(0)));

@@ -125,9 +125,25 @@ public final class PoundSource implements SessionSource {
     StandbyPoundSessionCollector next =
         new StandbyPoundSessionCollector(
             link, to, sinceMs, selectKeyScheme(to.allMembersSupportPoundServiceLabels()), created);
+    boolean looksFurtherBack;
     synchronized (lock) {
       resetPublishing(null);
+      looksFurtherBack = standby != null && next.beginsBefore(standby);
       standby = next;
+    }
+    if (looksFurtherBack) {
+      runOnWorker(this::forwardSessionsOfEarlierDumps);
+    }
+  }
+
+  private void forwardSessionsOfEarlierDumps() {
+    for (HttpKey key : link.mirror().keys()) {
+      synchronized (lock) {
+        Mirrored session = link.mirror().find(key);
+        if (standby != null && session != null && session.lastSubmittedVersion() == null) {
+          standby.submitIfUsed(session, /* duringSessionDump= */ true);
+        }
+      }
     }
   }
 

@@ -50,10 +50,18 @@ final class StandbyPoundSessionCollector {
   }
 
   void onSessionReportedByPound(Mirrored mirrored, boolean duringSessionDump) {
-    HttpSession session = mirrored.session();
-    if (duringSessionDump && isRedundantSessionUpdate(session, mirrored.previousSessionVersion())) {
-      return;
+    if (!duringSessionDump
+        || !isRedundantSessionUpdate(mirrored.session(), mirrored.previousSessionVersion())) {
+      submitIfUsed(mirrored, duringSessionDump);
     }
+  }
+
+  boolean beginsBefore(StandbyPoundSessionCollector other) {
+    return sinceMs < other.sinceMs;
+  }
+
+  void submitIfUsed(Mirrored mirrored, boolean duringSessionDump) {
+    HttpSession session = mirrored.session();
     HttpSession corrected = link.timestampConverter().undoExpiryByClockStep(session);
     if (duringSessionDump && !wasUsedSinceBecomingStandby(corrected)) {
       return;

@@ -128,10 +128,14 @@ final class GuideBalancers implements AutoCloseable {
     }
     hosts.forEach(Balancer::killProcesses);
     for (Balancer host : hosts) {
-      host.namespace()
-          .run("ip", "address", "flush", "dev", "eth0", "to", KeepalivedExample.VIP + "/32");
-      KeepalivedExample.deleteRunFiles(host.member());
+      removeVipAndRunFiles(host);
     }
+  }
+
+  static void removeVipAndRunFiles(Balancer host) throws Exception {
+    host.namespace()
+        .run("ip", "address", "flush", "dev", "eth0", "to", KeepalivedExample.VIP + "/32");
+    KeepalivedExample.deleteRunFiles(host.member());
   }
 
   /** Waits until all members are healthy and only the leader holds the VIP. Returns the leader. */

@@ -72,6 +72,42 @@ class HaproxyGuideTest {
   }
 
   @Test
+  void sessionsFromADaemonsOutageReachTheClusterAfterTheVipHasLeft() throws Exception {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "Network namespaces need root");
+    assumeTrue(KeepalivedProcess.isInstalled(), "keepalived is not installed");
+    assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
+    try (BalancerNetwork network = BalancerNetwork.createWithBalancers(GuideBalancers.COUNT + 1);
+        ShopClients clients =
+            new ShopClients(
+                network.namespaces().get(GuideBalancers.COUNT), COOKIES.subList(0, 30));
+        GuideBalancers balancers = new GuideBalancers(network, dir)) {
+      DaemonCluster daemons = balancers.daemons();
+      balancers.boot(balancers.all());
+      Balancer old = balancers.awaitHealthy();
+      List<TestClusterMember> others = daemons.followers();
+      // Without the other daemons, the VIP stays until the clients have logged in.
+      others.forEach(TestClusterMember::kill);
+      old.member().kill();
+      Map<String, String> servers = clients.logIn().awaitServers();
+      old.keepalived().close();
+      GuideBalancers.removeVipAndRunFiles(old);
+      others.forEach(TestClusterMember::start);
+      daemons.awaitLeader();
+
+      old.member().start();
+
+      daemons.awaitRecordCount("haproxy", "shop", servers.size());
+      for (Balancer each : balancers.all()) {
+        Awaitility.await()
+            .atMost(DaemonCluster.TIMEOUT)
+            .until(() -> each.haproxy().process().entryCount("shop") == servers.size());
+      }
+      assertThat(daemons.awaitLeader()).isIn(others);
+      assertThat(clients.revisit().awaitServers()).isEqualTo(servers);
+    }
+  }
+
+  @Test
   void firstTableWorksBeforeTheHoldAndThePrefixAreAdded() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "chroot needs root");
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
