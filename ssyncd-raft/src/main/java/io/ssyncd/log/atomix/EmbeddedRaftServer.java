@@ -6,10 +6,6 @@ import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.log.RaftLog;
-import io.atomix.protocols.raft.storage.log.entry.CommandEntry;
-import io.atomix.protocols.raft.storage.log.entry.ConfigurationEntry;
-import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.storage.journal.Indexed;
 import io.atomix.utils.concurrent.ThreadModel;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
@@ -40,7 +36,6 @@ import io.ssyncd.log.atomix.server.ClusterJoiner;
 import io.ssyncd.log.atomix.server.LeadershipTransferRequester;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.server.RaftMessaging;
-import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.CommittedStateRecovery;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
@@ -238,7 +233,7 @@ final class EmbeddedRaftServer {
             .add("take snapshots", () -> snapshots.tick(System.nanoTime()))
             .add("mark the progress", elections.rollbacks::markProgressIfDue)
             .add("end a rollback's restriction", elections.rollbacks::liftRestrictionIfLevel)
-            .add("apply membership changes", reconfiguration::advanceReconfigurationIfLeader)
+            .add("apply membership changes", this::advanceReconfiguration)
             .add("record acknowledged entries", this::storeAcknowledgedIndexIfFsyncIsDisabled);
     // The stall detectors must run at least once per election timeout.
     Duration idleInterval =
@@ -256,19 +251,17 @@ final class EmbeddedRaftServer {
           elections.commitNotifier.onCommit();
           elections.commits.recordCommitProgress();
           elections.rollbacks.markProgressIfDue();
-          if (endsWithMembershipChange()) {
-            ticker.onEvent();
-          }
         });
   }
 
-  /** Each step of a membership change starts at a tick. No other entry needs one soon. */
-  private boolean endsWithMembershipChange() {
-    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
-    return last != null
-        && (last.entry() instanceof ConfigurationEntry
-            || (last.entry() instanceof CommandEntry command
-                && command.operation().id().equals(StateMachineAdapter.MEMBERS)));
+  /**
+   * Each step of a membership change starts at a tick, so the ticks are frequent while steps run.
+   */
+  private void advanceReconfiguration() {
+    reconfiguration.advanceReconfigurationIfLeader();
+    if (reconfiguration.isStepInProgress()) {
+      ticker.onEvent();
+    }
   }
 
   void setAnnounceEveryCommit(boolean enabled) {

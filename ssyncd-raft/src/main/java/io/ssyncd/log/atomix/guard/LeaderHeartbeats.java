@@ -23,6 +23,7 @@ public final class LeaderHeartbeats {
   private final AtomixLeaderInternals leader;
   private final Map<MemberId, Long> lastAppendNanos = new ConcurrentHashMap<>();
   private @Nullable Scheduled timer;
+  private long lastRoundNanos = System.nanoTime();
 
   LeaderHeartbeats(RaftContext context, AtomixLeaderInternals leader) {
     this.context = context;
@@ -71,7 +72,7 @@ public final class LeaderHeartbeats {
     long now = System.nanoTime();
     long longestSilence = 0;
     for (long sent : lastAppendNanos.values()) {
-      if (!isDue(now - sent)) {
+      if (!isDue(lastRoundNanos - sent)) {
         longestSilence = Math.max(longestSilence, now - sent);
       }
     }
@@ -80,7 +81,7 @@ public final class LeaderHeartbeats {
         Math.max(1, context.getHeartbeatInterval().minusNanos(longestSilence).toMillis()));
   }
 
-  /** A heartbeat may be a quarter of an interval early, so that one wake-up serves all members. */
+  /** A heartbeat may be a quarter of an interval early, so that members can share a wake-up. */
   private boolean isDue(long silenceNanos) {
     return silenceNanos >= context.getHeartbeatInterval().toNanos() * 3 / 4;
   }
@@ -98,6 +99,7 @@ public final class LeaderHeartbeats {
   /** Sends a heartbeat to each member that was sent nothing for about one interval. */
   public void sendHeartbeats() {
     long now = System.nanoTime();
+    lastRoundNanos = now;
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       Long sent = lastAppendNanos.get(member.getMember().memberId());
       if (context.getRole() == RaftServer.Role.LEADER && (sent == null || isDue(now - sent))) {

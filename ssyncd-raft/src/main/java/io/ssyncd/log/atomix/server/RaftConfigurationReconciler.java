@@ -95,6 +95,10 @@ public final class RaftConfigurationReconciler {
     this.submitOperation = submitOperation;
   }
 
+  public boolean isStepInProgress() {
+    return stepInProgress;
+  }
+
   /** Starts the next reconfiguration step if this member is the leader and no step is running. */
   public void advanceReconfigurationIfLeader() {
     if (context.getRole() != RaftServer.Role.LEADER
