@@ -10,7 +10,8 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Gives a {@link ClusterService} access to the log and the other members. Thread-safe; no method
- * blocks.
+ * blocks. Futures can complete on the thread that applies the log, so their callbacks must not
+ * block either.
  */
 public interface ClusterLink {
   /** The maximum size of a status message for {@link #publish}. */

@@ -218,7 +218,8 @@ public final class AtomixLog implements ReplicatedLog {
     if (member == null) {
       return logNotRunningFailure();
     }
-    // The log keeps its newest entry in memory, and the caller may reuse the array after the
+    // The log keeps its newest entry in memory, so a reused array would corrupt a follower after
+    // the
     // commit.
     return member
         .proposals

@@ -3,22 +3,29 @@ package io.ssyncd.log.atomix;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.atomix.cluster.MemberId;
+import io.atomix.protocols.raft.cluster.RaftMember;
+import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.protocols.raft.storage.system.Configuration;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
+import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.codec.FlushedAppend;
+import io.ssyncd.log.atomix.guard.CommitInference;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests when a follower commits an entry without the leader's announcement. */
 @Tag("raft")
@@ -70,36 +77,65 @@ class CommitInferenceTest {
   @Test
   void entryThatOnlyOneFollowerKnewAsCommittedSurvivesThatFollower() throws Exception {
     try (LogCluster cluster = start(3)) {
-      // An attempt fails if an internal entry or a heartbeat is in flight when the network is cut.
+      Node follower = null;
+      // An attempt fails if the previous entry was committed just before it.
+      for (int attempt = 0; attempt < 20 && follower == null; attempt++) {
+        follower = applyOnOneFollower(cluster);
+      }
+      assertThat(follower).isNotNull();
+      List<String> applied = List.copyOf(follower.machine().entries());
+      assertThat(cluster.all())
+          .filteredOn(node -> node.machine().size() == applied.size())
+          .containsExactly(follower);
+
+      cluster.kill(follower.name());
+      network.heal();
+
       await()
           .atMost(LogCluster.TIMEOUT)
           .until(
               () ->
-                  followerAppliesWithoutResponding(
-                      cluster,
-                      follower -> {
-                        List<String> applied = List.copyOf(follower.machine().entries());
-                        assertThat(cluster.all())
-                            .filteredOn(node -> node.machine().size() == applied.size())
-                            .containsExactly(follower);
-                        cluster.kill(follower.name());
-                        network.heal();
-                        await()
-                            .atMost(LogCluster.TIMEOUT)
-                            .until(
-                                () ->
-                                    cluster.all().stream()
-                                        .allMatch(
-                                            node -> node.machine().entries().equals(applied)));
-                      }));
+                  cluster.all().stream()
+                      .allMatch(node -> node.machine().entries().equals(applied)));
     }
   }
 
   @ParameterizedTest
-  @ValueSource(ints = {4, 5})
-  void twoCopiesCommitNothingAmongMoreThanThreeVoters(int voters) throws Exception {
-    try (LogCluster cluster = start(voters)) {
-      assertThat(followerAppliesWithoutResponding(cluster, follower -> {})).isFalse();
+  @CsvSource({
+    "2, 0, 1, 1, true",
+    "3, 0, 1, 1, true",
+    "3, 2, 1, 1, true",
+    "4, 0, 1, 1, false",
+    "5, 0, 1, 1, false",
+    "3, 0, 3, 1, false",
+    "3, 0, 1, 2, false"
+  })
+  void needsAQuorumOfTwoACommittedConfigurationAndTheCurrentTerm(
+      int voters, int learners, long configurationIndex, long term, boolean possible)
+      throws Exception {
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      List<RaftMember> members = new ArrayList<>();
+      for (String name : List.of("C", "A", "B", "D", "E").subList(0, voters + learners)) {
+        RaftMember.Type type =
+            members.size() < voters ? RaftMember.Type.ACTIVE : RaftMember.Type.PROMOTABLE;
+        members.add(new DefaultRaftMember(MemberId.from(name), type, Instant.now()));
+      }
+      AppendRequest request =
+          new AppendRequest(term, "C", 2, 1, server.proposals(1, 3).subList(2, 3), 2);
+
+      new RaftThreadExecutor(server.context)
+          .runAndWait(
+              () -> {
+                server
+                    .context
+                    .getCluster()
+                    .configure(new Configuration(configurationIndex, 1, 1, members));
+                assertThat(CommitInference.isPossible(server.context, MemberId.from("A"), request))
+                    .isEqualTo(possible);
+                assertThat(CommitInference.isPossible(server.context, MemberId.from("E"), request))
+                    .isFalse();
+              },
+              LogCluster.TIMEOUT);
     }
   }
 
@@ -110,12 +146,15 @@ class CommitInferenceTest {
             members,
             config -> new AtomixLog(config, AtomixLogTest.SMALL, network, null),
             log -> ((AtomixLog) log).abort())
+        .withLongElectionTimeout()
         .startAll();
   }
 
-  /** Proposes an entry while the only working link leads from the leader to one follower. */
-  private boolean followerAppliesWithoutResponding(LogCluster cluster, Consumer<Node> onApplied)
-      throws Exception {
+  /**
+   * Proposes an entry while the only working link leads from the leader to one follower. Returns
+   * that follower if it has applied the entry, and otherwise null.
+   */
+  private Node applyOnOneFollower(LogCluster cluster) throws Exception {
     network.heal();
     await().atMost(LogCluster.TIMEOUT).until(proposal::isDone);
     cluster.leader().propose("before");
@@ -135,10 +174,6 @@ class CommitInferenceTest {
         .atMost(LogCluster.TIMEOUT)
         .until(() -> attempt.isDone() || follower.machine().size() > applied);
 
-    boolean inferred = follower.machine().size() > applied;
-    if (inferred) {
-      onApplied.accept(follower);
-    }
-    return inferred;
+    return follower.machine().size() > applied ? follower : null;
   }
 }

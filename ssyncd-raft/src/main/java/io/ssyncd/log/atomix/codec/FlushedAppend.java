@@ -5,10 +5,18 @@ import io.atomix.protocols.raft.protocol.AppendResponse;
 
 /**
  * The messages of an append that needs no announcement of its commit. {@link WireFormat} encodes
- * each as the ordinary message and one more byte, which releases up to 1.2.0 do not read.
+ * each as the ordinary message and one more byte, which releases up to 1.2.0 ignore.
  */
 public final class FlushedAppend {
   private FlushedAppend() {}
+
+  /**
+   * Returns the ordinary request in place of a {@link Request}, and any other message unchanged.
+   */
+  @SuppressWarnings("unchecked") // No handler requires the subclass.
+  public static <M> M withoutMark(M message) {
+    return message instanceof Request request ? (M) request.ordinary : message;
+  }
 
   /** The leader has flushed these entries, and the receiver's flush completes their quorum. */
   public static final class Request extends AppendRequest {

@@ -79,7 +79,7 @@ public final class IdentityGuard implements SubjectRouter {
             .thenCompose(
                 done -> {
                   if (theirs.equals(suffix(true))) {
-                    return handler.handle(from, payload);
+                    return handler.handleOvertaken(from, payload);
                   }
                   refusals.increment();
                   return refuse(self + " and " + from + " belong to different clusters");

@@ -81,8 +81,8 @@ public final class CommitIndexNotifier {
   }
 
   /**
-   * Returns whether the next commit would be announced, and has time for two flushes in sequence.
-   * Rapid commits do not, because each waits for the previous one. Call it on the Raft thread.
+   * Returns whether the followers should infer the next commit. That takes two flushes in sequence,
+   * which would slow down commits that follow each other within 5 ms. Call it on the Raft thread.
    */
   boolean prefersInference() {
     return announceEveryCommit

@@ -39,13 +39,16 @@ import org.jspecify.annotations.Nullable;
  *       request, so that the flushes overlap. It does the same while a follower's disk is slow.
  *   <li><b>Mixed releases.</b> An older follower reads an ordinary request and returns an ordinary
  *       response, so it receives an announcement. An older leader sends only ordinary requests.
+ *   <li><b>Lost logs.</b> A wiped or rolled-back leader votes only for logs as long as those that
+ *       its peers report. A request of its former process could arrive after that report, so a
+ *       request on an older connection counts as an ordinary one.
  *   <li><b>Reads.</b> A follower can apply an entry before the leader does. Read barriers are log
  *       entries, so a barrier that starts afterwards still follows that entry.
  * </ul>
  */
-final class CommitInference {
+public final class CommitInference {
   /** Larger entries come in bursts, whose throughput depends on overlapping flushes. */
-  static final int MAX_ENTRY_BYTES = 32 * 1024;
+  private static final int MAX_ENTRY_BYTES = 32 * 1024;
 
   private CommitInference() {}
 
@@ -53,7 +56,7 @@ final class CommitInference {
    * Returns whether the leader's and this follower's copies commit the request. Call it on the Raft
    * thread.
    */
-  static boolean isPossible(RaftContext leader, MemberId follower, AppendRequest request) {
+  public static boolean isPossible(RaftContext leader, MemberId follower, AppendRequest request) {
     RaftClusterContext cluster = leader.getCluster();
     return request.entries().size() == 1
         && request.entries().get(0) instanceof CommandEntry command

@@ -139,7 +139,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
             && durability.flushBeforeSending(request.prevLogIndex() + 1);
     notifier.recordSentCommitIndex(member, request.commitIndex() + (followerCommits ? 1 : 0));
     guards.heartbeats().recordAppendSent(member);
-    // Send first. The sync thread would otherwise compete for the CPU while the followers are idle.
+    // An ordinary request precedes the flush, which would compete with it for the CPU.
     CompletableFuture<AppendResponse> sent =
         Objects.requireNonNull(catchUp)
             .append(member, followerCommits ? new FlushedAppend.Request(request) : request);

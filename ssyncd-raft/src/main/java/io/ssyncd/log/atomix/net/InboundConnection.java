@@ -314,7 +314,10 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     }
     CompletableFuture<byte[]> response;
     try {
-      response = handler.handle(peer, frame.payload());
+      response =
+          InboundConnectionLimiter.isSuperseded(context.channel())
+              ? handler.handleOvertaken(peer, frame.payload())
+              : handler.handle(peer, frame.payload());
     } catch (RuntimeException e) {
       rejectedPeerLog.warnOfFailedConnection(
           context.channel(),

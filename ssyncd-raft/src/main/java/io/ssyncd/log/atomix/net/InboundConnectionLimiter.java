@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.net;
 
 import io.netty.channel.Channel;
+import io.netty.util.AttributeKey;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -26,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 final class InboundConnectionLimiter {
+  private static final AttributeKey<Boolean> SUPERSEDED = AttributeKey.valueOf("ssyncd-superseded");
+
   /**
    * The limit on connections that have sent nothing yet, and separately on connections in the
    * handshake.
@@ -117,8 +120,14 @@ final class InboundConnectionLimiter {
       return channel;
     }
     Deque<Channel> all = connectionsByMember.computeIfAbsent(member, unused -> new ArrayDeque<>());
+    all.forEach(older -> older.attr(SUPERSEDED).set(true));
     all.addLast(channel);
     return all.size() > MAX_PER_MEMBER ? all.removeFirst() : null;
+  }
+
+  /** Returns whether the connection's member may have established another one since. */
+  static boolean isSuperseded(Channel channel) {
+    return channel.hasAttr(SUPERSEDED) || !channel.isOpen();
   }
 
   synchronized void onClosed(Channel channel) {

@@ -16,4 +16,12 @@ public interface TransportRequestHandler {
    * @return the response body; a failure is sent to the requester as text
    */
   CompletableFuture<byte[]> handle(String from, byte[] payload);
+
+  /**
+   * Handles a request that later requests of the same member may have overtaken, even those of its
+   * next process.
+   */
+  default CompletableFuture<byte[]> handleOvertaken(String from, byte[] payload) {
+    return handle(from, payload);
+  }
 }

@@ -2,7 +2,9 @@ package io.ssyncd.log.atomix.server;
 
 import io.atomix.cluster.MemberId;
 import io.atomix.cluster.messaging.ClusterCommunicationService;
+import io.ssyncd.log.atomix.codec.FlushedAppend;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportRequestHandler;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -60,9 +62,21 @@ public final class RaftMessaging implements ClusterCommunicationService {
       Function<R, byte[]> encoder) {
     transport.registerHandler(
         subject,
-        (from, payload) -> {
-          M message = decoder.apply(payload);
-          return handler.apply(message).thenApply(encoder);
+        new TransportRequestHandler() {
+          @Override
+          public CompletableFuture<byte[]> handle(String from, byte[] payload) {
+            return handler.apply(decoder.apply(payload)).thenApply(encoder);
+          }
+
+          /**
+           * The sender may have lost its log since, so its copy must not count towards a quorum.
+           */
+          @Override
+          public CompletableFuture<byte[]> handleOvertaken(String from, byte[] payload) {
+            return handler
+                .apply(FlushedAppend.withoutMark(decoder.apply(payload)))
+                .thenApply(encoder);
+          }
         });
     return CompletableFuture.completedFuture(null);
   }

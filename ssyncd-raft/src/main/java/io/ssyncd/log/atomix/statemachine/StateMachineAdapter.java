@@ -58,7 +58,7 @@ public final class StateMachineAdapter {
     this.halt = halt;
   }
 
-  /** Returns whether the calling thread has applied entries. Any thread may call it. */
+  /** Returns whether the calling thread applied the latest entry. Any thread may call it. */
   public boolean isApplyingThread() {
     return Thread.currentThread().equals(applyingThread);
   }

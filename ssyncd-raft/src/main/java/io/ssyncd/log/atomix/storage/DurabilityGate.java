@@ -58,7 +58,9 @@ public final class DurabilityGate {
    * unless the previous flush would have been too slow. Call it on the Raft thread.
    */
   public boolean flushBeforeSending(long index) {
-    if (index != awaitedIndex && syncer.lastDurationNanos() <= MAX_SEND_DELAY_NANOS) {
+    if (index > recorder.durableIndex()
+        && index != awaitedIndex
+        && syncer.lastDurationNanos() <= MAX_SEND_DELAY_NANOS) {
       awaitedIndex = index;
       CountDownLatch ended = new CountDownLatch(1);
       var unused = syncer.whenSynced().whenComplete((done, error) -> ended.countDown());

@@ -5,7 +5,12 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.atomix.protocols.raft.protocol.AppendRequest;
+import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.LoopbackNetwork;
+import io.ssyncd.log.atomix.codec.FlushedAppend;
+import io.ssyncd.log.atomix.codec.WireFormat;
+import io.ssyncd.log.atomix.server.RaftMessaging;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -20,9 +25,11 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Function;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -101,6 +108,36 @@ class TransportTest {
     Transport b = start("b");
     assertThat(echo(a, "b")).isEqualTo("a:hi");
     assertThat(echo(b, "a")).isEqualTo("b:hi");
+  }
+
+  @Test
+  void flushOfAMembersFormerProcessNoLongerCounts() throws Exception {
+    Transport former = start("a");
+    Serializer wire = WireFormat.serializer();
+    List<Boolean> flushed = new CopyOnWriteArrayList<>();
+    new RaftMessaging(start("b"), () -> SECOND)
+        .<Object, byte[]>subscribe(
+            "append",
+            wire::decode,
+            request -> {
+              flushed.add(request instanceof FlushedAppend.Request);
+              return CompletableFuture.completedFuture(HI);
+            },
+            Function.<byte[]>identity())
+        .join();
+    byte[] request =
+        wire.encode(
+            new FlushedAppend.Request(new AppendRequest(1, "a", 1, 1, new ArrayList<>(), 1)));
+    members.put(
+        "a",
+        new TransportIdentity.MemberEndpoint(members.get("a").host(), LoopbackNetwork.PORT + 1));
+    Transport restarted = start("a");
+
+    for (Transport sender : List.of(former, restarted, former, restarted)) {
+      sender.sendRequest("b", "append", request, EchoTransports.TIMEOUT).join();
+    }
+
+    assertThat(flushed).containsExactly(true, true, false, true);
   }
 
   @Test
