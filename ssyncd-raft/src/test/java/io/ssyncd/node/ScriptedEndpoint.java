@@ -46,7 +46,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlock
   public final List<String> events = new CopyOnWriteArrayList<>();
 
   /** The write requests that the sink received, in order. */
-  final List<WriteOrder> orders = new CopyOnWriteArrayList<>();
+  public final List<WriteOrder> orders = new CopyOnWriteArrayList<>();
 
   /** The records that the sink was asked to write after a merge, in order. */
   final List<SessionRecord> mergedRecords = new CopyOnWriteArrayList<>();
@@ -185,6 +185,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlock
       return Optional.empty();
     }
     events.add("tryWrite");
+    orders.add(order);
     return Optional.of(List.of());
   }
 

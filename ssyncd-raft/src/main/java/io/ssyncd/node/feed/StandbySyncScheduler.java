@@ -383,9 +383,12 @@ public final class StandbySyncScheduler implements TableListener {
       return false;
     }
     long cpuNanosBefore = runtime.threadCpuNanos();
+    WriteOrder.Fence fence = () -> mayWrite(feed.localFeed());
     boolean written =
         feed.tryWriteWithoutBlocking(
-            WriteOrder.ofStandbySyncToLiveProxy(table, scopes, () -> mayWrite(feed.localFeed())));
+            vip.get().mayHoldVip()
+                ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, fence)
+                : WriteOrder.ofStandbySync(table, scopes, fence));
     budget.recordUsageWithoutPause(runtime.threadCpuNanos() - cpuNanosBefore, runtime.nanoTime());
     return written;
   }

@@ -13,8 +13,10 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeConfig.Materialise;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.ScriptedEndpoint;
+import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.runtime.VirtualTime;
+import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.node.vip.VipWatches;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -68,6 +70,7 @@ class StandbySyncSchedulerTest {
             @Override
             public void beforeEndpointCloses(LocalFeed feed) {}
           });
+  private VipWatch vip = VipWatches.withoutVip();
   private StandbySyncScheduler scheduler;
 
   @AfterEach
@@ -95,7 +98,7 @@ class StandbySyncSchedulerTest {
             feeds,
             loop,
             () -> true,
-            VipWatches::withoutVip);
+            () -> vip);
     runOnLoop(feeds::reconcileEndpointsWithReplicationState);
     tick(/* quorum= */ true);
     assertWriteCounts(1, 1);
@@ -193,6 +196,21 @@ class StandbySyncSchedulerTest {
     assertWriteCounts(2, 1);
     commit(Kind.HAPROXY);
     assertThat(haproxy.count("tryWrite")).isZero();
+  }
+
+  @Test
+  void applyingThreadTellsTheSinkThatTheVipIsElsewhere() {
+    start(DEFAULTS);
+    haproxy.writesWithoutBlocking = true;
+    haproxy.orders.clear();
+
+    commit(Kind.HAPROXY);
+    vip = VipWatches.withVipElsewhere();
+    commit(Kind.HAPROXY);
+
+    assertThat(haproxy.orders)
+        .extracting(WriteOrder::targetsIdleStandby)
+        .containsExactly(false, true);
   }
 
   @Test
