@@ -37,7 +37,7 @@ import org.jspecify.annotations.Nullable;
  * session and the socket under {@link #lock}.
  *
  * <p>A wake-up costs more than an update. While updates are frequent, the link's thread therefore
- * pauses between two reads of the socket. Whoever needs the updates sooner calls {@link
+ * pauses between two reads of the socket. A thread that needs the updates sooner calls {@link
  * #pollUpdates}.
  *
  * <p>HAProxy holds back its updates during a full read. In active-active mode, the periodic read
@@ -100,7 +100,7 @@ final class PeerConnection {
   /** Whether the link's thread is not watching the socket. */
   private volatile boolean pausing;
 
-  /** A failure of another thread's I/O, which the link's thread must throw. */
+  /** A failure in {@link #pollUpdates}, which the link's thread must throw. */
   private @Nullable Exception deferredFailure;
 
   private long lastPauseNanos;
@@ -181,7 +181,8 @@ final class PeerConnection {
         startReadIfDue();
       }
       boolean ticked = tickIfDue();
-      // A repeated update is harmless if a read can date it and the latest use wins.
+      // HAProxy repeats unacknowledged updates on the next connection. That is harmless if a full
+      // read can date them and the latest use wins, so those acknowledgements wait for the tick.
       if (ticked || writing || decoder.hasUndatedUpdates() || config.activeActive()) {
         acknowledge();
       }
@@ -291,12 +292,13 @@ final class PeerConnection {
     }
   }
 
-  /** Spares a long write a switch to the link's thread for each buffer. Needs the lock. */
+  /** Sends on the writer's thread, which saves a thread switch per buffer. Needs the lock. */
   void sendWhatFits() {
     try {
       socket.send(session.encoder.pending());
-    } catch (IOException e) {
-      deferredFailure = e;
+    } catch (IOException closedByHaproxy) {
+      // The bytes stay pending, so the link's thread fails too. It first reads HAProxy's last
+      // updates or error message.
       wakeUp();
     }
   }

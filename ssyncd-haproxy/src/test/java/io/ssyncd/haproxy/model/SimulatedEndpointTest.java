@@ -1,8 +1,10 @@
 package io.ssyncd.haproxy.model;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.haproxy.link.HaproxyLink;
+import io.ssyncd.haproxy.link.PeerWriter;
 import io.ssyncd.haproxy.model.HaproxyProxies.Data;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
@@ -19,6 +21,7 @@ import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -261,6 +264,29 @@ class SimulatedEndpointTest {
     }
 
     assertThat(leftToThePoller).isGreaterThan(20);
+  }
+
+  @Test
+  void replicatesTheLastUpdateOfAProcessThatDiesDuringAWrite() throws Exception {
+    Site.Balancer leader = site.new Balancer("a").lead();
+    leader.populate(1);
+
+    try (PeerWriter writer = leader.link().openWriter()) {
+      writer.readAll();
+      assertThat(writer.erase(writer.keys(new Scope(Kind.HAPROXY, "shop")).next())).isTrue();
+      leader.haproxy.visit("last");
+      site.simulator.runFor(Duration.ofMillis(50));
+      leader.haproxy.kill();
+      site.simulator.runFor(Duration.ofMillis(50));
+      assertThatThrownBy(
+              () -> {
+                writer.yieldToLink();
+                writer.flush();
+              })
+          .isInstanceOf(PeerWriter.ConnectionClosedException.class);
+    }
+
+    assertThat(site.recordCount()).isEqualTo(2);
   }
 
   @Test
