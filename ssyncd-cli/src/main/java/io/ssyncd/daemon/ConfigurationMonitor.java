@@ -13,6 +13,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.node.warning.WarningField;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -32,9 +33,10 @@ import org.slf4j.LoggerFactory;
  * Warns while the daemon would not start again with the configuration that is on disk. It only
  * reads files, and applies nothing. Thread-safe.
  *
- * <p>Each poll parses the file with its includes, and reads the attributes of the TLS and key
- * files. The full validation verifies keys and may resolve names, so a valid configuration gets it
- * only after a change, and once a minute for causes outside these files, such as a deleted group.
+ * <p>Each poll parses the file if it has changed or has includes, and reads the attributes of the
+ * TLS and key files. The full validation verifies keys and may resolve names, so a valid
+ * configuration gets it only after a change, and once a minute for causes outside these files, such
+ * as a deleted group.
  */
 final class ConfigurationMonitor implements StatusPart, AutoCloseable {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
@@ -48,6 +50,10 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
   /** Matches the start of a problem: its file, its line, and what may be a key. */
   private static final Pattern LOCATION = Pattern.compile("([^:]*)(:\\d+)?: (?:ssyncd\\.(\\S+))?");
 
+  /** Matches an include outside a comment line, and UTF-16, which would hide one. */
+  private static final Pattern MAY_INCLUDE =
+      Pattern.compile("(?m)^(?![ \\t]*#)[^\\n]*include|\\x00");
+
   private static final Logger log = LoggerFactory.getLogger(ConfigurationMonitor.class);
 
   private final @Nullable Path file;
@@ -55,6 +61,11 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
   private final ScheduledExecutorService thread =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("ssyncd-config"));
   private final RepeatedFailure internalErrors = new RepeatedFailure();
+
+  /** The file's text at the last poll, unless that text alone does not determine the settings. */
+  private @Nullable String parsedText;
+
+  private Object parsed = "";
   private Settings lastValid;
   private List<Object> validatedInputs = List.of();
   private int pollsSinceValidation;
@@ -124,7 +135,12 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
     if (isSpecialFile(path)) {
       return List.of(path + ": is not a regular file");
     }
-    List<Object> inputs = new ArrayList<>(List.of(ConfigFileParser.parse(path).root()));
+    String text = readText(path);
+    if (validate || text == null || !text.equals(parsedText)) {
+      parsed = ConfigFileParser.parse(path).root();
+      parsedText = text == null || MAY_INCLUDE.matcher(text).find() ? null : text;
+    }
+    List<Object> inputs = new ArrayList<>(List.of(parsed));
     keyFiles().forEach(each -> inputs.add(describeAttributes(each)));
     if (!validate && inputs.equals(validatedInputs)) {
       return List.of();
@@ -135,6 +151,18 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
     return RestartCheck.findProblems(running, lastValid).stream()
         .map(problem -> path + ": " + problem)
         .toList();
+  }
+
+  /** Returns null if the file is too large or unreadable, which the parser then reports. */
+  private static @Nullable String readText(Path path) {
+    try {
+      return Files.size(path) > SettingsFile.MAX_BYTES
+          ? null
+          : Files.readString(path, StandardCharsets.ISO_8859_1);
+    } catch (IOException e) {
+      log.debug("Cannot read {}.", path, e);
+      return null;
+    }
   }
 
   private Stream<Path> keyFiles() {

@@ -31,16 +31,22 @@
  *
  * <h2>Periodic work</h2>
  *
- * <p>Timeouts and retries wake a thread only when they are due. Log entries, role changes and VIP
- * moves are handled as events, and a member sends its status to the others as soon as it changes.
- * This periodic work remains, because it detects failures that produce no event. Each item gives
- * its interval:
+ * <p>Timeouts and retries wake a thread only when they are due. Role changes, VIP moves and log
+ * entries other than batches are handled as events. A member sends its status to the others when it
+ * changes, but its applied index only twice a second. This periodic work remains, because it
+ * detects failures that produce no event. Work that can block has its own thread, and the repeating
+ * tasks of these threads share their instants. Each item gives its interval:
  *
  * <ul>
  *   <li>The leader's heartbeat, and the checks of its lease and for overdue heartbeats: {@code
  *       cluster.heartbeat}, and a fifth of {@code cluster.election-timeout}.
  *   <li>The checks for a stalled election and a stalled node thread: 250 ms.
  *   <li>The checks of Pound, the VIP, the free disk space and the other members: 400 to 500 ms.
+ *   <li>keepalived's heartbeat file: 250 ms. Its advertisements: 500 ms. Its track file and
+ *       configuration, the warnings and the data directory: 1 s.
+ *   <li>HAProxy's run-time changes: 500 ms. Its servers and entry counts, and the other balancers'
+ *       lists of servers: 800 ms. Unchanged responses are not parsed.
+ *   <li>The probes and the daemon's configuration file: 2 s.
  *   <li>An {@code fdatasync} of the unchanged log, which writes no data but fails or blocks if the
  *       disk does, and a check for a frozen file system: 2 s. A one-member cluster omits it.
  *   <li>Saving the time at which the replica was last up to date: 1 min.

@@ -7,6 +7,7 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.ByteArrayOutputStream;
 import java.io.Closeable;
 import java.io.IOException;
+import java.math.BigDecimal;
 import java.net.SocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
@@ -41,6 +42,11 @@ public final class AdminSocket implements Closeable {
 
   private static final Duration OUTPUT_PAUSE = Duration.ofMillis(1);
 
+  /** The option severity-output of "stats socket" would put a prefix before each message. */
+  private static final List<String> GREETING =
+      List.of("prompt", "set severity-output none", "show cli level");
+
+  private static final Pattern MASTER_PROMPT = Pattern.compile("\\s*master.*> ");
   private static final String PROMPT = "> ";
   private static final String RESPONSE_END = "\n" + PROMPT;
 
@@ -56,11 +62,6 @@ public final class AdminSocket implements Closeable {
   private static final Pattern NO_TRANSFER = Pattern.compile("\\(local,.* last_status=NONE");
   private static final Pattern SECTION =
       Pattern.compile("^\\S+: \\[.*] id=(\\S+) .*\\bflags=0x(\\p{XDigit}{1,8})\\b");
-
-  private static final Pattern UPTIME =
-      Pattern.compile("(?m)^Uptime_sec: (\\d{1,12}(?:\\.\\d{1,9})?)$");
-  private static final Pattern START_TIME =
-      Pattern.compile("(?m)^Start_time_sec: (\\d{1,12}(?:\\.\\d{1,9})?)$");
 
   private final MemberRuntime runtime;
   private final PeerSocket socket;
@@ -78,18 +79,33 @@ public final class AdminSocket implements Closeable {
       throws IOException, InterruptedException {
     AdminSocket admin = new AdminSocket(runtime, new PeerSocket(runtime, connector, address));
     try {
-      admin.socket.finishConnect(admin.deadline());
-      admin.run("prompt");
-      // The option severity-output of "stats socket" would put a prefix before each message.
-      admin.run("set severity-output none");
-      if (!admin.run("show cli level").strip().equals("admin")) {
-        throw new IOException("its stats socket line lacks \"level admin\"");
-      }
+      admin.begin(List.of());
       return admin;
     } catch (IOException | InterruptedException e) {
       admin.close();
       throw e;
     }
+  }
+
+  /** Like {@link #open} and {@link #runAll}, in one round trip. The commands must only read. */
+  public static List<String> query(
+      MemberRuntime runtime, Connector connector, SocketAddress address, List<String> commands)
+      throws IOException, InterruptedException {
+    try (AdminSocket admin =
+        new AdminSocket(runtime, new PeerSocket(runtime, connector, address))) {
+      return admin.begin(commands);
+    }
+  }
+
+  private List<String> begin(List<String> commands) throws IOException, InterruptedException {
+    socket.finishConnect(deadline());
+    List<String> request = new ArrayList<>(GREETING);
+    request.addAll(commands);
+    List<String> responses = runAll(request);
+    if (!responses.get(GREETING.size() - 1).equals("admin")) {
+      throw new IOException("its stats socket line lacks \"level admin\"");
+    }
+    return responses.subList(GREETING.size(), responses.size());
   }
 
   /**
@@ -131,19 +147,21 @@ public final class AdminSocket implements Closeable {
   public record ProcessInfo(Instant started, Duration uptime, boolean stopping) {}
 
   public ProcessInfo process() throws IOException, InterruptedException {
-    String info = run("show info float");
+    String info = runAll(List.of("show info float")).get(0) + "\n";
     return new ProcessInfo(
-        Instant.EPOCH.plus(findSeconds(info, START_TIME)),
-        findSeconds(info, UPTIME),
+        Instant.EPOCH.plus(findSeconds(info, "\nStart_time_sec: ")),
+        findSeconds(info, "\nUptime_sec: "),
         info.contains("\nStopping: 1\n"));
   }
 
-  private static Duration findSeconds(String info, Pattern line) throws IOException {
-    Matcher seconds = line.matcher(info);
-    if (!seconds.find()) {
-      throw new IOException("the output of \"show info\" lacks Start_time_sec or Uptime_sec");
+  private static Duration findSeconds(String info, String label) throws IOException {
+    int at = info.indexOf(label);
+    String seconds = at < 0 ? "" : info.substring(at + label.length(), info.indexOf('\n', at + 1));
+    try {
+      return Duration.ofNanos(new BigDecimal(seconds).movePointRight(9).longValueExact());
+    } catch (NumberFormatException | ArithmeticException e) {
+      throw new IOException("the output of \"show info\" lacks Start_time_sec or Uptime_sec", e);
     }
-    return Duration.parse("PT" + seconds.group(1) + "S");
   }
 
   /** Returns whether ssyncd has filled this process's tables and ended its hold. */
@@ -179,9 +197,6 @@ public final class AdminSocket implements Closeable {
       int end = text.lastIndexOf('\n') + 1;
       consumer.accept(text.substring(0, end).lines().toList());
       rest = text.substring(end);
-      if (rest.startsWith("master") && rest.endsWith(PROMPT)) {
-        throw new IOException("it is the master's socket, not a stats socket of haproxy.cfg");
-      }
       if (rest.length() > MAX_RESPONSE_BYTES) {
         throw new IOException("a line of its output exceeds 16 MiB");
       }
@@ -227,7 +242,7 @@ public final class AdminSocket implements Closeable {
     return !text.isEmpty();
   }
 
-  /** Pipelines commands with short responses, and returns each response without outer blanks. */
+  /** Pipelines commands, and returns each response without outer blanks. */
   public List<String> runAll(List<String> commands) throws IOException, InterruptedException {
     List<String> responses = new ArrayList<>();
     for (int sent = 0; sent < commands.size(); ) {
@@ -238,9 +253,19 @@ public final class AdminSocket implements Closeable {
       socket.sendAll(StandardCharsets.ISO_8859_1.encode(request.toString()), deadline());
       StringBuilder output = new StringBuilder();
       int start = 0;
+      int searched = 0;
       while (responses.size() < sent) {
-        int end = output.indexOf(RESPONSE_END, start);
+        int end = output.indexOf(RESPONSE_END, Math.max(start, searched));
         if (end < 0) {
+          if (responses.isEmpty()
+              && !output.isEmpty()
+              && MASTER_PROMPT.matcher(output).lookingAt()) {
+            throw new IOException("it is the master's socket, not a stats socket of haproxy.cfg");
+          }
+          if (output.length() - start > MAX_RESPONSE_BYTES) {
+            throw new IOException("the output of a command exceeds 16 MiB");
+          }
+          searched = output.length() - RESPONSE_END.length();
           output.append(receive());
         } else {
           // HAProxy 2.6 prompts for each line of a payload with a plus sign.

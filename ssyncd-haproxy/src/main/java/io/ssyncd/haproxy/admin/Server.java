@@ -21,6 +21,7 @@ public record Server(String backend, String name, int id, String address, Health
   private static final int ADDRESS = 4;
   private static final int OPERATIONAL_STATE = 5;
   private static final int ADMIN_STATE = 6;
+  private static final int SECONDS_SINCE_CHANGE = 9;
   private static final int CHECK_RESULT = 11;
   private static final int CHECK_STATE = 13;
   private static final int PORT = 18;
@@ -64,6 +65,26 @@ public record Server(String backend, String name, int id, String address, Health
       throw new IOException("the output of \"show servers state\" has an invalid line", e);
     }
     return List.copyOf(servers);
+  }
+
+  /** Compares two outputs without parsing them. Ignores the column that changes every second. */
+  public static boolean describeSameServers(String one, String other) {
+    int column = 0;
+    int i = 0;
+    int j = 0;
+    while (i >= 0 && j >= 0 && i < one.length() && j < other.length()) {
+      char next = one.charAt(i++);
+      if (next != other.charAt(j++)) {
+        return false;
+      }
+      if (next == '\n') {
+        column = 0;
+      } else if (next == ' ' && ++column == SECONDS_SINCE_CHANGE) {
+        i = one.indexOf(' ', i);
+        j = other.indexOf(' ', j);
+      }
+    }
+    return i == one.length() && j == other.length();
   }
 
   private static Server parse(String[] columns) {

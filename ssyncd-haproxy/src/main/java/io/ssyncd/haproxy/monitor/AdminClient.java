@@ -24,6 +24,7 @@ import java.net.SocketAddress;
 import java.net.SocketException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -51,11 +52,18 @@ public final class AdminClient {
 
   private static final Pattern TABLE =
       Pattern.compile("(?m)^# table: (\\S+), type: \\S+, size: ?(\\d{1,10}), used: ?(\\d{1,10})");
+  private static final List<String> POLL = List.of("show table", "show servers state");
+
   private static final Logger log = LoggerFactory.getLogger(AdminClient.class);
 
   @FunctionalInterface
   private interface Commands {
     void run(AdminSocket socket) throws IOException, InterruptedException;
+  }
+
+  @FunctionalInterface
+  private interface Access {
+    void run(SocketAddress socket) throws IOException, InterruptedException;
   }
 
   private final MemberRuntime runtime;
@@ -80,6 +88,9 @@ public final class AdminClient {
   private final GracePeriod failing = new GracePeriod(GRACE);
   private boolean transferComplete;
   private String sectionName = "";
+  private String tablesOutput = "";
+  private String serversOutput = "";
+  private Map<Scope, Long> entryCounts = Map.of();
   private @Nullable LocalTables inspected;
   private @Nullable LocalTables released;
   private boolean rulesAreDue;
@@ -168,23 +179,61 @@ public final class AdminClient {
    */
   void poll(LocalTables tables) throws InterruptedException {
     boolean unused =
-        attempt(
+        access(
             socket -> {
               if (inspected == tables) {
-                readTables(socket, tables);
-                servers = Server.parseAll(socket.run("show servers state"));
-              } else {
-                inspect(socket, tables);
+                update(tables, AdminSocket.query(runtime, connector, socket, POLL));
               }
-              if (tables.isWritten() && released != tables) {
-                release(socket, tables);
-              }
-              if (rulesAreDue) {
-                haproxyRelease = socket.release();
-                readHostAddresses();
-                readRules(socket);
+              if (inspected != tables
+                  || rulesAreDue
+                  || (tables.isWritten() && released != tables)) {
+                try (AdminSocket session = AdminSocket.open(runtime, connector, socket)) {
+                  completeInspection(session, tables);
+                }
               }
             });
+  }
+
+  private void completeInspection(AdminSocket socket, LocalTables tables)
+      throws IOException, InterruptedException {
+    if (inspected != tables) {
+      inspect(socket, tables);
+    }
+    if (tables.isWritten() && released != tables) {
+      release(socket, tables);
+    }
+    if (rulesAreDue) {
+      haproxyRelease = socket.release();
+      readHostAddresses();
+      readRules(socket);
+    }
+  }
+
+  /** Parses those responses to {@link #POLL} that have changed. */
+  private void update(LocalTables tables, List<String> responses) throws IOException {
+    if (inspected != tables || !responses.get(0).equals(tablesOutput)) {
+      tablesOutput = responses.get(0);
+      parseTables(tables);
+    }
+    tables.onEntriesCounted(entryCounts);
+    if (servers == null || !Server.describeSameServers(serversOutput, responses.get(1))) {
+      servers = Server.parseAll(responses.get(1) + "\n");
+      serversOutput = responses.get(1);
+    }
+  }
+
+  /** Returns a value that stays equal while the findings about HAProxy cannot change. */
+  List<?> snapshot() {
+    return Arrays.asList(
+        servers,
+        hasPlainPeers,
+        hostAddresses,
+        unsharedTables,
+        haproxyRelease,
+        rules,
+        byteRateFactors,
+        whyRulesAreUnknown,
+        problem);
   }
 
   private void readHostAddresses() {
@@ -220,14 +269,15 @@ public final class AdminClient {
     rulesAreDue = false;
   }
 
-  private void readTables(AdminSocket socket, LocalTables tables)
-      throws IOException, InterruptedException {
+  private void parseTables(LocalTables tables) {
     Map<Scope, Long> counts = new HashMap<>();
     Map<Scope, Integer> sizes = new HashMap<>();
     Set<String> unshared = new TreeSet<>();
     Set<String> shared = tables.sharedNames();
-    for (Matcher table = TABLE.matcher(socket.run("show table")); table.find(); ) {
-      String name = table.group(1).replaceFirst("^" + Pattern.quote(sectionName) + "/", "/");
+    for (Matcher table = TABLE.matcher(tablesOutput); table.find(); ) {
+      String listed = table.group(1);
+      String name =
+          listed.startsWith(sectionName + "/") ? listed.substring(sectionName.length()) : listed;
       if (shared.contains(name)) {
         long size = Math.min(Long.parseLong(table.group(2)), Integer.MAX_VALUE);
         sizes.put(new Scope(Kind.HAPROXY, name), (int) size);
@@ -241,16 +291,15 @@ public final class AdminClient {
       unsharedTables = List.copyOf(unshared);
       tables.setSizeLimits(sizes);
     }
-    tables.onEntriesCounted(counts);
+    entryCounts = Map.copyOf(counts);
   }
 
   private void inspect(AdminSocket socket, LocalTables tables)
       throws IOException, InterruptedException {
     AdminSocket.PeersSection section = socket.findConnectedSection();
     sectionName = section.name();
-    readTables(socket, tables);
+    update(tables, socket.runAll(POLL));
     hasPlainPeers = section.remotePeers() > 1;
-    servers = Server.parseAll(socket.run("show servers state"));
     transferComplete = section.transferComplete();
     inspected = tables;
     // The next poll reads them, so that a slow disk does not prolong the hold.
@@ -298,12 +347,21 @@ public final class AdminClient {
   }
 
   private boolean attempt(Commands commands) throws InterruptedException {
+    return access(
+        socket -> {
+          try (AdminSocket session = AdminSocket.open(runtime, connector, socket)) {
+            commands.run(session);
+          }
+        });
+  }
+
+  private boolean access(Access access) throws InterruptedException {
     if (address == null) {
       return false;
     }
     lock.lock();
-    try (AdminSocket socket = AdminSocket.open(runtime, connector, address)) {
-      commands.run(socket);
+    try {
+      access.run(address);
       failing.reset();
       problem = null;
       return true;

@@ -18,6 +18,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.source.readiness.Findings;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
@@ -40,6 +41,9 @@ import java.util.stream.Stream;
 public final class BalancerMonitor {
   private static final long ADMIN_POLL_NANOS = Duration.ofMillis(750).toNanos();
 
+  /** How often unchanged inputs are compared, so that {@link LocalServices} can settle. */
+  private static final long RECHECK_NANOS = Duration.ofSeconds(10).toNanos();
+
   private final MemberRuntime runtime;
   public final AdminClient admin;
   public final InventoryExchange exchange;
@@ -50,6 +54,12 @@ public final class BalancerMonitor {
   private final LocalServicesFile localServices;
   private long lastPollNanos;
   private long rulesEqualNanos;
+  private boolean rulesDiffer;
+  private long comparedNanos;
+
+  /** The inputs from which {@link #findings} resulted, or none if time alone can change them. */
+  private List<Object> comparedInputs = List.of();
+
   private volatile Findings findings = new Findings();
   private volatile ServerLookup lookup = ServerLookup.EMPTY;
 
@@ -159,7 +169,10 @@ public final class BalancerMonitor {
     LocalTables tables = link.tables();
     if (tables != null) {
       findings = check(tables, state);
-    } else if (!link.isReloading()) {
+      return findings.readiness();
+    }
+    comparedInputs = List.of();
+    if (!link.isReloading()) {
       exchange.publish(null);
       findings = new Findings();
     }
@@ -172,6 +185,48 @@ public final class BalancerMonitor {
       admin.poll(tables);
     }
     OtherBalancers others = exchange.view();
+    List<Object> inputs = listInputs(tables, state, others);
+    long now = runtime.nanoTime();
+    if (now - comparedNanos < RECHECK_NANOS && inputs.equals(comparedInputs)) {
+      rulesEqualNanos = now;
+      return findings;
+    }
+    Findings found = compare(tables, state, others);
+    boolean stable =
+        !rulesDiffer
+            && !comparison.hasDifferences()
+            && writtenWithoutId.isEmpty()
+            && !config.sumsAnyTable();
+    comparedInputs = stable ? inputs : List.of();
+    comparedNanos = now;
+    return found;
+  }
+
+  /** Lists what {@link #compare} reads. The numbers of entries are not among it. */
+  private List<Object> listInputs(LocalTables tables, TableView state, OtherBalancers others) {
+    List<Object> inputs = new ArrayList<>();
+    Collections.addAll(
+        inputs,
+        tables,
+        tables.sharedNames(),
+        tables.hasOverflowed(),
+        admin.snapshot(),
+        others,
+        comparison.establishedServices(),
+        writtenWithoutId.isEmpty(),
+        link.counterExchange().view());
+    for (Scope scope : tables.scopes()) {
+      Collections.addAll(inputs, tables.sizeLimit(scope), tables.hasOversizedKeys(scope));
+    }
+    for (Scope scope : state.counts().keySet()) {
+      if (scope.kind() == Kind.HAPROXY) {
+        Collections.addAll(inputs, scope, Set.copyOf(state.countsByTarget(scope).keySet()));
+      }
+    }
+    return inputs;
+  }
+
+  private Findings compare(LocalTables tables, TableView state, OtherBalancers others) {
     Findings found = new Findings();
     StickTableCheck.run(config, tables, admin.unsharedTables(), state, others, found);
     tables.setSmallerThanElsewhere(
@@ -244,7 +299,8 @@ public final class BalancerMonitor {
             ? Collections.emptySortedMap()
             : own.findDifferencesFrom(reference);
     long now = runtime.nanoTime();
-    if (differences.isEmpty()) {
+    rulesDiffer = !differences.isEmpty();
+    if (!rulesDiffer) {
       rulesEqualNanos = now;
     } else if (now - rulesEqualNanos >= ServerComparison.DIFFERENCE_DELAY.toNanos()) {
       to.add(

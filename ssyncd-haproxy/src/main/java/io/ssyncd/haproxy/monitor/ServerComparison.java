@@ -56,6 +56,7 @@ final class ServerComparison {
   private final GracePeriod.PerKey<String> differentGrace =
       new GracePeriod.PerKey<>(DIFFERENCE_DELAY);
   private final GracePeriod.PerKey<String> downGrace = new GracePeriod.PerKey<>(OUTAGE_DELAY);
+  private boolean hasDifferences;
 
   /** How a server of the leader differs here, and whether {@code srvkey addr} would help. */
   private record Difference(String text, boolean sameAddressExists) {}
@@ -68,7 +69,9 @@ final class ServerComparison {
   }
 
   /**
-   * Adds the differences that have lasted long enough to the findings. Call about once a second.
+   * Adds the differences that have lasted long enough to the findings. Call after each change,
+   * about once a second while there {@linkplain #hasDifferences are differences}, and otherwise
+   * every few seconds.
    *
    * @param ownAddresses the addresses of this host's interfaces
    * @param keysByTable the server keys that each table's replicated entries have
@@ -83,6 +86,7 @@ final class ServerComparison {
       Findings to) {
     compareHealth(servers, ownAddresses, others, nowNanos, to);
     SortedMap<String, Difference> differences = findDifferences(lookup, others, keysByTable);
+    hasDifferences |= !differences.isEmpty();
     differentGrace.retainExpired(differences.keySet(), nowNanos);
     if (!differences.isEmpty()) {
       boolean srvkeyHelps = differences.values().stream().anyMatch(Difference::sameAddressExists);
@@ -102,6 +106,11 @@ final class ServerComparison {
                       srvkeyHelps ? " (use srvkey addr)" : "",
                       Findings.list(differences.keySet()))));
     }
+  }
+
+  /** Returns whether the last comparison found a difference, even one that it has not reported. */
+  boolean hasDifferences() {
+    return hasDifferences;
   }
 
   /** Returns the backends whose local service every balancer needs. Thread-safe. */
@@ -134,6 +143,7 @@ final class ServerComparison {
     SortedMap<String, String> down = findBackendsDownOnlyHere(servers, others, isHelper.negate());
     SortedMap<String, String> helpers = findBackendsDownOnlyHere(servers, others, isHelper);
     helpers.keySet().removeAll(down.keySet());
+    hasDifferences = !down.isEmpty() || !helpers.isEmpty();
     downGrace.retainExpired(down.keySet(), nowNanos);
     helperGrace.retainExpired(helpers.keySet(), nowNanos);
     if (!down.isEmpty()) {

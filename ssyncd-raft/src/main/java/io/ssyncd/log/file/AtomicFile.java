@@ -109,7 +109,8 @@ public final class AtomicFile {
     Files.createFile(
         temporary,
         PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString(permissions)));
-    Files.write(temporary, content);
+    // Without this option, the empty file would be truncated first.
+    Files.write(temporary, content, StandardOpenOption.WRITE);
     Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
   }
 }

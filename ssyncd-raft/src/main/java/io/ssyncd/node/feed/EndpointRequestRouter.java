@@ -10,10 +10,10 @@ import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.Kind;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,10 +64,13 @@ public final class EndpointRequestRouter {
 
     @Override
     public Set<String> reachableBalancers() {
-      return raft.members().stream()
-          .filter(member -> member.reachable() && !member.witness() && !member.name().equals(self))
-          .map(LogMember::name)
-          .collect(Collectors.toSet());
+      Set<String> names = new HashSet<>();
+      for (LogMember member : raft.members()) {
+        if (member.reachable() && !member.witness() && !member.name().equals(self)) {
+          names.add(member.name());
+        }
+      }
+      return names;
     }
 
     @Override

@@ -277,13 +277,13 @@ public final class Health {
     }
     MemberReadiness own = MemberReadiness.of(subjects);
     servingRecord.update(appearsToServe(own), runtime.currentTimeMillis());
-    addResourceIfNotReady(
-        subjects,
-        MemberReadiness.CLUSTER,
+    Readiness ofCluster =
         readinessOfClusterConnectivity()
             .worseOf(leads ? checkLeaderCanReplicate() : Readiness.READY)
-            .worseOf(readinessOfSessionForwarding(now)));
-    result = new CachedReadiness(own, MemberReadiness.of(subjects), now);
+            .worseOf(readinessOfSessionForwarding(now));
+    boolean ready = ofCluster.state() == Readiness.State.READY;
+    result =
+        new CachedReadiness(own, ready ? own : own.with(MemberReadiness.CLUSTER, ofCluster), now);
   }
 
   /** Returns whether keepalived would give the VIP to this member. */

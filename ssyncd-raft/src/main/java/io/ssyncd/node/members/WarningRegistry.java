@@ -148,7 +148,9 @@ public final class WarningRegistry {
   private void scheduleNext(NodeLoop loop, Duration interval, Runnable sample) {
     NodeLoop.Timer unused =
         loop.schedule(
-            samplesByFault.isEmpty() ? interval.multipliedBy(IDLE_FACTOR) : interval,
+            samplesByFault.isEmpty()
+                ? loop.alignedDelay(interval.multipliedBy(IDLE_FACTOR))
+                : interval,
             () -> {
               sample.run();
               scheduleNext(loop, interval, sample);

@@ -51,8 +51,18 @@ public abstract class NodeLoop implements Executor, AutoCloseable {
     return enqueueUnlessClosed(delay, loggingFailures(task));
   }
 
-  /** Runs a task immediately, and then repeatedly with a fixed delay. */
-  public final void scheduleRepeating(Duration delayBetweenRuns, Runnable task) {
+  /**
+   * Returns a delay of 75 to 100% of the period. Repeated delays soon end at multiples of the
+   * period, so that periodic tasks share their wake-ups.
+   */
+  public final Duration alignedDelay(Duration period) {
+    long nanos = period.toNanos();
+    return Duration.ofNanos(
+        Math.max(nanos - Math.floorMod(nanoTime.getAsLong(), nanos), nanos - nanos / 4));
+  }
+
+  /** Runs a task immediately, and then repeatedly after an {@link #alignedDelay}. */
+  public final void scheduleRepeating(Duration period, Runnable task) {
     Runnable logged = loggingFailures(task);
     enqueueUnlessClosed(
         Duration.ZERO,
@@ -60,7 +70,7 @@ public abstract class NodeLoop implements Executor, AutoCloseable {
           @Override
           public void run() {
             logged.run();
-            enqueueUnlessClosed(delayBetweenRuns, this);
+            enqueueUnlessClosed(alignedDelay(period), this);
           }
         });
   }

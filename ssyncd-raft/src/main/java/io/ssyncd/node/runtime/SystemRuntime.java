@@ -2,12 +2,12 @@ package io.ssyncd.node.runtime;
 
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.HostClock;
+import java.io.FileInputStream;
 import java.io.IOException;
+import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 final class SystemRuntime implements MemberRuntime {
   static final SystemRuntime INSTANCE = new SystemRuntime();
 
-  private static final Path UPTIME = Path.of("/proc/uptime");
+  private static final String UPTIME = "/proc/uptime";
   private static final long IDLE_THREAD_SECONDS = 5;
 
   private final RandomGenerator random = new SecureRandom();
@@ -61,7 +61,11 @@ final class SystemRuntime implements MemberRuntime {
   /** The first field of the file always has two decimals. */
   @Override
   public Duration uptime() throws IOException {
-    String line = Files.readString(UPTIME, StandardCharsets.US_ASCII);
+    byte[] start = new byte[32];
+    String line;
+    try (InputStream in = new FileInputStream(UPTIME)) {
+      line = new String(start, 0, in.read(start), StandardCharsets.US_ASCII);
+    }
     return Duration.ofMillis(
         10 * Long.parseLong(line.substring(0, line.indexOf(' ')).replace(".", "")));
   }

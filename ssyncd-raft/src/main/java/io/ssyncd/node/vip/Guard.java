@@ -11,6 +11,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -113,11 +114,12 @@ final class Guard {
     List<String> lines = state;
     List<ClientPorts.Range> ranges =
         proxies.stream().flatMap(proxy -> proxy.ranges().stream()).toList();
-    String script =
-        describeScript(
-            Stream.concat(probedPorts.stream(), ranges.stream().map(ClientPorts.Range::first))
-                .findFirst()
-                .orElse(80));
+    Supplier<String> script =
+        () ->
+            describeScript(
+                Stream.concat(probedPorts.stream(), ranges.stream().map(ClientPorts.Range::first))
+                    .findFirst()
+                    .orElse(80));
     String text;
     if (lines.isEmpty()) {
       text =
@@ -125,20 +127,21 @@ final class Guard {
               + " Install curl, iproute2 and the current /etc/keepalived/ssyncd-alive with mode"
               + " 755. %s Give it 'timeout 3' and 'weight -60'. %s %s Use priorities from 100 to"
               + " 154 that are less than 12 apart.";
-      text = text.formatted(script, describeProcessCheck(), ADD_PROXY_CHECK);
+      text = text.formatted(script.get(), describeProcessCheck(), ADD_PROXY_CHECK);
     } else if (!isVip(lines.get(1))) {
       text =
           "The guard's URL does not name an address of promotion.vip, so this host loses the VIP"
               + " when its daemon stops. "
-              + script;
+              + script.get();
     } else if (!isDataDirectory(lines.get(3))) {
-      text = "The guard does not name data-dir, so it ignores maintenance mode. " + script;
+      text = "The guard does not name data-dir, so it ignores maintenance mode. " + script.get();
     } else if (!lines.get(4).isEmpty()) {
       text = "The guard lacks curl or ip, " + CAN_PREEMPT + " Install curl and iproute2.";
     } else if (!ranges.isEmpty()
         && proxies.stream().allMatch(proxy -> proxy.whyUnknown().isEmpty())
         && !isServed(lines.get(2), ranges, probedPorts)) {
-      text = "No proxy or probe uses the port in the guard's URL, " + CAN_PREEMPT + " " + script;
+      text =
+          "No proxy or probe uses the port in the guard's URL, " + CAN_PREEMPT + " " + script.get();
     } else if (verdict != null && verdict.needsDaemon()) {
       text =
           "keepalived runs the guard, but still gives up the VIP when the process ssyncd exits. "

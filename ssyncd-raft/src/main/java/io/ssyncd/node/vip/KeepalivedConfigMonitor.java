@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.collect.LastResult;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.NodeConfig;
 import java.io.IOException;
@@ -28,6 +29,7 @@ final class KeepalivedConfigMonitor {
   private final VipWatch.HostNetworkState host;
   private final KeepalivedDumpSource source;
   private final Path dataDirectory;
+  private final LastResult<Evidence, KeepalivedVerdict> verdicts;
   private Set<String> sockets = Set.of();
   private long requestedNanos;
   private long pauseNanos;
@@ -39,6 +41,9 @@ final class KeepalivedConfigMonitor {
   private volatile @Nullable KeepalivedVerdict verdict;
   private volatile @Nullable String uncheckedReason;
 
+  private record Evidence(
+      KeepalivedDump dump, List<HostInterface> interfaces, List<String> trackFilePaths) {}
+
   KeepalivedConfigMonitor(
       NodeConfig.Promotion settings,
       VipWatch.HostNetworkState host,
@@ -48,6 +53,11 @@ final class KeepalivedConfigMonitor {
     this.settings = settings;
     this.host = host;
     this.source = source;
+    verdicts =
+        new LastResult<>(
+            seen ->
+                KeepalivedVerdict.of(
+                    seen.dump(), settings, seen.interfaces(), seen.trackFilePaths()::contains));
   }
 
   /** Returns null if no dump is available. A stopped keepalived keeps its last verdict. */
@@ -82,7 +92,7 @@ final class KeepalivedConfigMonitor {
       verdict =
           dump == null
               ? null
-              : KeepalivedVerdict.of(dump, settings, host.interfaces(), this::isTrackFile);
+              : verdicts.of(new Evidence(dump, host.interfaces(), trackFilePaths()));
     } catch (IOException e) {
       if (dumpIsCurrent) {
         log.debug("Cannot repeat the check of keepalived. Its last result still applies.", e);
@@ -140,9 +150,9 @@ final class KeepalivedConfigMonitor {
   }
 
   /** keepalived resolves symbolic links, so the dump can spell the path differently. */
-  private boolean isTrackFile(String path) {
+  private List<String> trackFilePaths() {
     if (settings.trackFile().isEmpty()) {
-      return false;
+      return List.of();
     }
     Path own = settings.trackFile().get().toAbsolutePath();
     try {
@@ -150,9 +160,9 @@ final class KeepalivedConfigMonitor {
           Files.exists(own)
               ? own.toRealPath()
               : own.resolveSibling("").toRealPath().resolve(own.getFileName());
-      return path.equals(real.toString()) || path.equals(own.toString());
+      return List.of(real.toString(), own.toString());
     } catch (IOException missingDirectory) {
-      return path.equals(own.toString());
+      return List.of(own.toString());
     }
   }
 }

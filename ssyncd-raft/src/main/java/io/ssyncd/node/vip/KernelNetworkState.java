@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.collect.LastResult;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vrrp.VrrpReceiver;
 import io.ssyncd.node.vrrp.VrrpReceiver.Transport;
@@ -29,6 +30,13 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
       Pattern.compile(
           "(?m)^ *\\d+: [0-9A-F]+:00(70|33) \\S+ \\S+ [0-9A-F]+:([0-9A-F]+)(?: +\\S+){2}"
               + " +(\\d+) +\\S+ +(\\d+) ");
+
+  /** Three checks poll these tables, which rarely change. */
+  private static final LastResult<String, List<VrrpSocket>> IPV4_SOCKETS =
+      new LastResult<>(table -> parseVrrpSockets(table, /* ipv6= */ false));
+
+  private static final LastResult<String, List<VrrpSocket>> IPV6_SOCKETS =
+      new LastResult<>(table -> parseVrrpSockets(table, /* ipv6= */ true));
 
   private final MemberRuntime runtime;
 
@@ -69,20 +77,29 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
 
   private record VrrpSocket(String inode, Transport transport, long unreadBytes) {}
 
-  /** Omits the sockets with which ssyncd itself listens. */
   private static List<VrrpSocket> listVrrpSockets(Path process) throws IOException {
+    List<VrrpSocket> sockets =
+        new ArrayList<>(IPV4_SOCKETS.of(readIfPresent(process.resolve("net/raw"))));
+    sockets.addAll(IPV6_SOCKETS.of(readIfPresent(process.resolve("net/raw6"))));
+    return sockets;
+  }
+
+  private static String readIfPresent(Path table) throws IOException {
+    return Files.exists(table) ? Files.readString(table) : "";
+  }
+
+  /** Omits the sockets with which ssyncd itself listens. */
+  private static List<VrrpSocket> parseVrrpSockets(String table, boolean ipv6) {
     List<VrrpSocket> sockets = new ArrayList<>();
-    for (Path table : List.of(process.resolve("net/raw"), process.resolve("net/raw6"))) {
-      Matcher row = VRRP_SOCKET.matcher(Files.exists(table) ? Files.readString(table) : "");
-      while (row.find()) {
-        if (Long.parseLong(row.group(3)) != VrrpReceiver.SOCKET_OWNER) {
-          Transport v4 = row.group(1).equals("33") ? Transport.IPV4_AH : Transport.IPV4;
-          Transport transport = table.endsWith("raw6") ? Transport.IPV6 : v4;
-          sockets.add(new VrrpSocket(row.group(4), transport, Long.parseLong(row.group(2), 16)));
-        }
+    for (Matcher row = VRRP_SOCKET.matcher(table); row.find(); ) {
+      if (Long.parseLong(row.group(3)) != VrrpReceiver.SOCKET_OWNER) {
+        Transport v4 = row.group(1).equals("33") ? Transport.IPV4_AH : Transport.IPV4;
+        sockets.add(
+            new VrrpSocket(
+                row.group(4), ipv6 ? Transport.IPV6 : v4, Long.parseLong(row.group(2), 16)));
       }
     }
-    return sockets;
+    return List.copyOf(sockets);
   }
 
   @Override
