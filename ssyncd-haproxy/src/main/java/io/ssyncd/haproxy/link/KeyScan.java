@@ -255,15 +255,21 @@ final class KeyScan implements Runnable {
       }
       case STRING -> {
         String text = key.key().latin1().substring(1);
-        // Clients choose the keys. Those that could end a command are not sent, even in quotes.
-        boolean plain =
-            !text.isEmpty()
-                && text.chars()
-                    .allMatch(next -> next >= ' ' && next <= '~' && ";\\<".indexOf(next) < 0);
-        yield plain ? AdminSocket.quote(text) : null;
+        yield isPlain(text) ? AdminSocket.quote(text) : null;
       }
       case BINARY -> null;
     };
+  }
+
+  /** Clients choose the keys. Those that could end a command are not sent, even in quotes. */
+  private static boolean isPlain(String key) {
+    for (int i = 0; i < key.length(); i++) {
+      char next = key.charAt(i);
+      if (next < ' ' || next > '~' || next == ';' || next == '\\' || next == '<') {
+        return false;
+      }
+    }
+    return !key.isEmpty();
   }
 
   private static void unescape(String text, ByteArrayOutputStream to) {

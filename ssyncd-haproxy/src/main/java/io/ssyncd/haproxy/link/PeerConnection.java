@@ -103,6 +103,9 @@ final class PeerConnection {
   /** A failure in {@link #pollUpdates}, which the link's thread must throw. */
   private @Nullable Exception deferredFailure;
 
+  /** The threads in {@link #await}. A pause would delay the response that they need. */
+  private int waiters;
+
   private long lastPauseNanos;
   private long lastUpdateNanos;
 
@@ -203,7 +206,9 @@ final class PeerConnection {
       }
       unsent = send();
       lastPauseNanos =
-          idle && !unsent ? Math.max(0, Math.min(waitNanos, choosePauseNanos(now))) : 0;
+          idle && !unsent && waiters == 0
+              ? Math.max(0, Math.min(waitNanos, choosePauseNanos(now)))
+              : 0;
       pausing = lastPauseNanos > 0;
       receivedBytes = 0;
       progress.signalAll();
@@ -501,7 +506,12 @@ final class PeerConnection {
       wakeUp();
     }
     while (!closed && !condition.getAsBoolean()) {
-      progress.await();
+      waiters++;
+      try {
+        progress.await();
+      } finally {
+        waiters--;
+      }
     }
     requireOpen();
   }
