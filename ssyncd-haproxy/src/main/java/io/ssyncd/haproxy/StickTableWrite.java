@@ -333,9 +333,15 @@ final class StickTableWrite {
   private @Nullable StickEntry mergeIfProvisional(
       StickEntry replicated, @Nullable LocalEntry local) {
     ProvisionalEntries provisional = haproxy.tables().provisionalEntries();
+    // A forwarded record from before HAProxy's start can be committed after the restore. The leader
+    // then replicates the merged entry, so HAProxy needs it too.
+    boolean usedBeforeRestore =
+        local != null
+            && local.isLive()
+            && provisional.start().mayBeProvisional(local.entry().usedMs());
     return local == null
             || local.isWrittenBySsyncd()
-            || !provisional.start().awaitsRestore()
+            || !(provisional.start().awaitsRestore() || usedBeforeRestore)
             || isRevertedByOperator(local)
         ? null
         : provisional.merge(local.entry(), replicated, context.monitor()::hasDownServer);
