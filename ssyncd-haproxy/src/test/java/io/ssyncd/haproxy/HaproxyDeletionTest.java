@@ -53,6 +53,9 @@ class HaproxyDeletionTest extends HaproxyFixture {
     populate(leader);
     leader.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpc0 1");
     leader.readAll();
+    // A ban in the same millisecond as the previous version is dated one millisecond later.
+    long readMs = System.currentTimeMillis();
+    await(() -> System.currentTimeMillis() > readMs + 2);
     cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
     cluster.offer(new Mutation.ClearScope(SHOP));
     leader.readAll();
