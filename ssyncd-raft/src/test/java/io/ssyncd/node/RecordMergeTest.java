@@ -198,6 +198,29 @@ class RecordMergeTest {
   }
 
   @Test
+  void restartedStandbyForwardsADeletedSessionOnlyAfterItsNextUse() throws Exception {
+    startLedByA();
+    time.runFor(Duration.ofSeconds(10));
+    HttpSession removed = session("removed", time.runtime().currentTimeMillis());
+    cluster.farmEndpoint("a").putRecord(removed);
+    cluster.awaitSessionCountOnAll(1);
+    cluster.stop("b");
+    cluster.farmEndpoint("a").deleteRecord(removed.key());
+    time.runFor(Duration.ofSeconds(5));
+    cluster.hosts.get("b").prepare(F1).supportsStandby = true;
+    cluster.start("b");
+    time.awaitThat(() -> cluster.farmEndpoint("b").standby != null);
+
+    cluster.farmEndpoint("b").putRecord(removed);
+    cluster.farmEndpoint("b").putRecord(session("outage", removed.usedMs()));
+    time.awaitThat(() -> replicatedSession("a", "outage") != null && forwardQueueDepth("b") == 0);
+    assertThat(replicatedSession("a", "removed")).isNull();
+
+    cluster.farmEndpoint("b").putRecord(session("removed", time.runtime().currentTimeMillis()));
+    cluster.awaitSessionCountOnAll(2);
+  }
+
+  @Test
   void forwardsSessionReportedAfterLosingVip() throws Exception {
     long before = time.runtime().currentTimeMillis();
     startWithVipOnB();

@@ -23,6 +23,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -87,6 +88,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
   private final LocalFeed local;
   private final TableView table;
   private final BooleanSupplier readsLabels;
+  private final Predicate<SessionRecord> mayBeDeleted;
   private final Runnable onRecordQueued;
   private final CoalescingRecordQueue collected =
       new CoalescingRecordQueue(CoalescingRecordQueue.MAX_KEYS);
@@ -100,6 +102,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
   /**
    * @param table the replicated state, with timestamps converted to this host's clock
    * @param readsLabels whether all members support stable Pound service IDs in session keys
+   * @param mayBeDeleted selects the records to discard, because they could undo a deletion
    * @param requestSender sends a request to the named member, which may be this member
    * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
    *     of the replicated state
@@ -111,6 +114,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
       LocalFeed local,
       TableView table,
       BooleanSupplier readsLabels,
+      Predicate<SessionRecord> mayBeDeleted,
       NodeLoop thread,
       BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender,
       ToLongFunction<Kind> aheadMs,
@@ -120,6 +124,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
     this.local = local;
     this.table = table;
     this.readsLabels = readsLabels;
+    this.mayBeDeleted = mayBeDeleted;
     this.thread = thread;
     this.requestSender = requestSender;
     this.aheadMs = aheadMs;
@@ -163,7 +168,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
     List<SessionRecord> taken = new ArrayList<>();
     for (SessionRecord record : pending.peek(EntryCodec.MAX_MUTATIONS)) {
       SessionRecord corrected = local.correctIfProvisional(record, table).orElse(null);
-      if (corrected == null) {
+      if (corrected == null || mayBeDeleted.test(record)) {
         pending.removeIfUnchanged(record);
         continue;
       }

@@ -89,6 +89,9 @@ public final class RecordMergeCoordinator implements TableListener {
 
   private final Set<Feed> outageReported = new HashSet<>();
 
+  /** Null on a new member, and once the records of the outage have been forwarded. */
+  private volatile @Nullable OutageDeletions outageDeletions;
+
   /**
    * Whether another forwarding attempt is already scheduled. Accessed only on the ingest thread.
    */
@@ -124,6 +127,9 @@ public final class RecordMergeCoordinator implements TableListener {
             ? null
             : runtime.nanoTime()
                 - TimeUnit.MILLISECONDS.toNanos(freshness.millisSinceLastUpToDate());
+    if (outageBeganNanos != null) {
+      outageDeletions = new OutageDeletions(runtime, freshness.lastUpToDateIndex());
+    }
   }
 
   public void addForwarderIfSupported(LocalFeed local) {
@@ -134,6 +140,7 @@ public final class RecordMergeCoordinator implements TableListener {
               local,
               table,
               readsLabels,
+              this::mayHaveBeenDeletedInOutage,
               threads.ingest(),
               this::sendRequest,
               aheadMs,
@@ -166,8 +173,11 @@ public final class RecordMergeCoordinator implements TableListener {
     lastTickNanos = runtime.nanoTime();
     // Older records can be compared only with a replica that has caught up.
     boolean caughtUp = cluster.replica().isCaughtUp();
-    Long outage =
-        !feedsOpening.update(caughtUp, runtime.nanoTime()) && caughtUp ? outageBeganNanos : null;
+    boolean feedsOpened = feedsOpening.update(caughtUp, runtime.nanoTime());
+    Long outage = caughtUp && !feedsOpened ? outageBeganNanos : null;
+    if (feedsOpened && outageDeletions != null && !hasRecordsToForward()) {
+      outageDeletions = null;
+    }
     for (LocalFeed local : feeds) {
       if (forwarders.containsKey(local.feed())) {
         if (outage != null && outageReported.add(local.feed())) {
@@ -176,6 +186,11 @@ public final class RecordMergeCoordinator implements TableListener {
         local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
       }
     }
+  }
+
+  private boolean mayHaveBeenDeletedInOutage(SessionRecord record) {
+    OutageDeletions deletions = outageDeletions;
+    return deletions != null && table.get(record.key()) == null && deletions.mayInclude(record);
   }
 
   private void scheduleForwarding() {
@@ -235,9 +250,14 @@ public final class RecordMergeCoordinator implements TableListener {
    */
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    if (outcome != Outcome.APPLIED
-        || !(entry instanceof Entry.Batch batch)
-        || !hasRecordsToForward()) {
+    if (outcome != Outcome.APPLIED || !(entry instanceof Entry.Batch batch)) {
+      return;
+    }
+    OutageDeletions deletions = outageDeletions;
+    if (deletions != null) {
+      deletions.onBatchApplied(index, batch);
+    }
+    if (!hasRecordsToForward()) {
       return;
     }
     for (Mutation mutation : batch.mutations()) {
@@ -249,6 +269,14 @@ public final class RecordMergeCoordinator implements TableListener {
           forwarder.discardIfUnusedSince(key, put.session().later(-ahead).usedMs());
         }
       }
+    }
+  }
+
+  @Override
+  public void restored(long index) {
+    OutageDeletions deletions = outageDeletions;
+    if (deletions != null) {
+      deletions.onSnapshotRestored(index);
     }
   }
 

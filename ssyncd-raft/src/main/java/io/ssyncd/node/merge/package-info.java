@@ -33,7 +33,8 @@
  * not been used since such a command ran on its farm, table or map. If you purge one client during
  * a partition, this rule can also discard other clients' sessions that an isolated follower has
  * queued. A session that the leader's Pound expired or deleted without such a command is replicated
- * again if a client used it on another balancer.
+ * again if a client used it on another balancer, unless that use precedes the start of that
+ * balancer's daemon; see {@code OutageDeletions}.
  *
  * <h2>Conflicting backends</h2>
  *
