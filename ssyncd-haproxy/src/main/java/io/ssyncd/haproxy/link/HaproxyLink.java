@@ -347,11 +347,9 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return current == null ? new byte[0] : LossPoll.respond(current, request, config.nowMs());
   }
 
-  private void pollUpdates() {
+  private boolean pollUpdates() {
     PeerConnection current = connection;
-    if (current != null) {
-      current.pollUpdates();
-    }
+    return current != null && current.pollUpdates();
   }
 
   private void wakeUp() {

@@ -57,6 +57,12 @@ final class PeerConnection {
   /** Bounds the error in the time of a use, and the delay until a reload is noticed. */
   private static final long MAX_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
 
+  /**
+   * Bounds the delay of the link's other work, such as resolving an unknown server, while polls
+   * read the socket.
+   */
+  private static final long MAX_EXTENDED_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(125);
+
   /** Above this rate, a long pause could fill the socket's buffer with small messages. */
   private static final int MAX_BYTES_PER_LONG_PAUSE = 4096;
 
@@ -99,6 +105,11 @@ final class PeerConnection {
 
   /** Whether the link's thread is not watching the socket. */
   private volatile boolean pausing;
+
+  private volatile long pauseEndNanos;
+
+  /** Whether another thread has ended the pause since the last exchange began. */
+  private volatile boolean woken;
 
   /** A failure in {@link #pollUpdates}, which the link's thread must throw. */
   private @Nullable Exception deferredFailure;
@@ -169,6 +180,7 @@ final class PeerConnection {
   private void exchangeAndWait(Runnable whileIdle) throws IOException, InterruptedException {
     long waitNanos;
     boolean unsent;
+    woken = false;
     lock.lock();
     try {
       long readsBefore = session.completedReads();
@@ -209,6 +221,7 @@ final class PeerConnection {
           idle && !unsent && waiters == 0
               ? Math.max(0, Math.min(waitNanos, choosePauseNanos(now)))
               : 0;
+      pauseEndNanos = now + lastPauseNanos;
       pausing = lastPauseNanos > 0;
       receivedBytes = 0;
       progress.signalAll();
@@ -216,11 +229,24 @@ final class PeerConnection {
       lock.unlock();
     }
     if (pausing) {
-      // The socket rounds a timeout up to the next millisecond.
-      socket.await(/* operations= */ 0, lastPauseNanos - 1);
+      pause(Math.min(waitNanos, MAX_EXTENDED_PAUSE_NANOS));
     } else {
       socket.await(SelectionKey.OP_READ | (unsent ? SelectionKey.OP_WRITE : 0), waitNanos);
     }
+  }
+
+  private void pause(long limitNanos) throws IOException, InterruptedException {
+    long startNanos = runtime.nanoTime();
+    long leftNanos = lastPauseNanos;
+    long plannedEndNanos;
+    do {
+      plannedEndNanos = pauseEndNanos;
+      // The socket rounds a timeout up to the next millisecond.
+      socket.await(/* operations= */ 0, leftNanos - 1);
+      long now = runtime.nanoTime();
+      leftNanos = Math.min(pauseEndNanos - now, limitNanos - (now - startNanos));
+      lastPauseNanos = Math.min(now - startNanos, limitNanos);
+    } while (pauseEndNanos != plannedEndNanos && leftNanos > 1 && !woken);
   }
 
   private long choosePauseNanos(long nowNanos) {
@@ -238,9 +264,9 @@ final class PeerConnection {
     return Math.max(SHORT_PAUSE_NANOS, Math.min(permittedNanos, MAX_PAUSE_NANOS));
   }
 
-  /** Returns how long the link's thread did not watch the socket before its last exchange. */
+  /** Returns how long no thread may have read the socket before the last exchange. */
   long lastPauseNanos() {
-    return lastPauseNanos;
+    return Math.min(lastPauseNanos, MAX_PAUSE_NANOS);
   }
 
   private void receive() throws IOException {
@@ -275,19 +301,24 @@ final class PeerConnection {
   /**
    * Handles the updates that have arrived during the pause of the link's thread. Thread-safe; never
    * blocks, and reads at most one buffer.
+   *
+   * @return whether the updates start a batch, so that the pause lasts until the poll of the next
+   *     batch
    */
-  void pollUpdates() {
+  boolean pollUpdates() {
     if (!pausing) {
-      return;
+      return false;
     }
     if (!lock.tryLock()) {
       wakeUp();
-      return;
+      return false;
     }
     try {
       if (pausing && !closed && deferredFailure == null && !writing && !session.isReading()) {
         detectPause();
+        int before = receivedBytes;
         receive();
+        return extendPause(receivedBytes - before);
       }
     } catch (IOException | RuntimeException e) {
       deferredFailure = e;
@@ -295,6 +326,28 @@ final class PeerConnection {
     } finally {
       lock.unlock();
     }
+    return false;
+  }
+
+  /**
+   * Leaves the next read to the next poll, unless the link's thread has more to do than reading.
+   * Needs the lock.
+   */
+  private boolean extendPause(int polledBytes) {
+    long now = runtime.nanoTime();
+    long permittedNanos = publisher.permittedPauseNanos();
+    // The margin lets the poll come first. The link's thread reads if the poll is late.
+    long pauseNanos = permittedNanos + SHORT_PAUSE_NANOS;
+    if (polledBytes == 0
+        || polledBytes > MAX_BYTES_PER_LONG_PAUSE
+        || permittedNanos == 0
+        || pauseNanos > MAX_PAUSE_NANOS
+        || decoder.hasUndatedUpdates()
+        || session.encoder.pending().position() > 0) {
+      return false;
+    }
+    pauseEndNanos = now + Math.min(pauseNanos, publisher.flushDeferredIfDue(now));
+    return true;
   }
 
   /** Sends on the writer's thread, which saves a thread switch per buffer. Needs the lock. */
@@ -497,6 +550,7 @@ final class PeerConnection {
   }
 
   void wakeUp() {
+    woken = true;
     socket.wakeUp();
   }
 

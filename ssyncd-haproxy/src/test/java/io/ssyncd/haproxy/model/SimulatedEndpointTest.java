@@ -222,13 +222,13 @@ class SimulatedEndpointTest {
   @Test
   void batchPollsTheUpdatesThatArriveDuringAPause() throws Exception {
     Site.Balancer leader = site.new Balancer("a").lead();
-    AtomicReference<Runnable> poller = new AtomicReference<>();
+    AtomicReference<BooleanSupplier> poller = new AtomicReference<>();
     leader
         .link()
         .start(
             new PollingIntake() {
               @Override
-              public void setPoller(Runnable action) {
+              public void setPoller(BooleanSupplier action) {
                 poller.set(action);
               }
 
@@ -259,11 +259,15 @@ class SimulatedEndpointTest {
       leader.haproxy.visit("client" + clients);
       site.simulator.runFor(Duration.ofMillis(5));
       leftToThePoller += clients - site.recordCount();
-      poller.get().run();
+      boolean unused = poller.get().getAsBoolean();
       assertThat(site.recordCount()).isEqualTo(clients);
     }
 
-    assertThat(leftToThePoller).isGreaterThan(20);
+    assertThat(leftToThePoller).isGreaterThan(34);
+
+    leader.haproxy.visit("last");
+    site.simulator.runFor(Duration.ofMillis(25));
+    assertThat(site.recordCount()).as("the link reads if no poll comes").isEqualTo(41);
   }
 
   @Test

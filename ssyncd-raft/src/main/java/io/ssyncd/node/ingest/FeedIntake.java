@@ -66,7 +66,8 @@ public final class FeedIntake implements PollingIntake {
   private Consumer<SessionRecord> uncommitted = record -> {};
   private Runnable onFullBatch = () -> {};
   private volatile ToLongFunction<Kind> aheadMs = kind -> 0;
-  private volatile Runnable poller = () -> {};
+  private volatile BooleanSupplier poller = () -> false;
+  private volatile boolean awaitsPoll;
   private volatile long commitIntervalNanos;
   private long bytes;
   private boolean overflowed;
@@ -124,13 +125,18 @@ public final class FeedIntake implements PollingIntake {
   }
 
   @Override
-  public void setPoller(Runnable newPoller) {
+  public void setPoller(BooleanSupplier newPoller) {
     poller = newPoller;
   }
 
   @Override
   public long permittedPauseNanos() {
     return isEmpty() ? 0 : commitIntervalNanos;
+  }
+
+  /** Returns whether the next batch has work here, even if it is only a poll of the source. */
+  boolean needsBatch() {
+    return awaitsPoll || !isEmpty();
   }
 
   void setCommitIntervalNanos(long nanos) {
@@ -216,7 +222,7 @@ public final class FeedIntake implements PollingIntake {
   boolean drainInto(
       BatchBuilder batch, RecordLimiter limits, Predicate<Kind> isSupportedByAllMembers) {
     // The source offers changes under its own locks, so this queue must not be locked yet.
-    poller.run();
+    awaitsPoll = poller.getAsBoolean();
     synchronized (pending) {
       boolean moved = false;
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {

@@ -282,7 +282,7 @@ public final class IngestBatcher {
   }
 
   private boolean hasChangesQueued() {
-    return Lists.any(intakes, intake -> !intake.isEmpty())
+    return Lists.any(intakes, FeedIntake::needsBatch)
         || (proposals != null && !proposals.isEmpty());
   }
 

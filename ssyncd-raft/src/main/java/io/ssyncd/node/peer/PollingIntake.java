@@ -1,14 +1,18 @@
 package io.ssyncd.node.peer;
 
 import io.ssyncd.node.Intake;
+import java.util.function.BooleanSupplier;
 
 /**
  * An intake that polls its source just before each batch. While a batch is due anyway, the source
  * need not wake up for each change.
  */
 public interface PollingIntake extends Intake {
-  /** Sets the action that offers the source's unread changes. It must not block. */
-  void setPoller(Runnable poller);
+  /**
+   * Sets the action that offers the source's unread changes. It must not block. It returns whether
+   * it has offered changes, and relies on another poll after the commit interval.
+   */
+  void setPoller(BooleanSupplier poller);
 
   /**
    * Returns how long the source may leave new changes to the poller without delaying their commit.

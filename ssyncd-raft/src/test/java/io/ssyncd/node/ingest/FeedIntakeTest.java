@@ -63,7 +63,7 @@ class FeedIntakeTest {
   void sourceMayPauseOnlyUntilTheBatchThatPollsIt() {
     FeedIntake intake = intake(F1, 8);
     intake.setCommitIntervalNanos(20);
-    intake.setPoller(() -> assertThat(intake.offer(put("late", 1))).isTrue());
+    intake.setPoller(() -> intake.offer(put("late", 1)));
     assertThat(intake.offer(put("early", 1))).isTrue();
     assertThat(intake.permittedPauseNanos()).isEqualTo(20);
 
@@ -72,6 +72,11 @@ class FeedIntakeTest {
 
     assertThat(batch.mutations()).isEqualTo(2);
     assertThat(intake.permittedPauseNanos()).isZero();
+    assertThat(intake.needsBatch()).as("the source relies on another poll").isTrue();
+
+    intake.setPoller(() -> false);
+    assertThat(drainOneBatch(intake)).isFalse();
+    assertThat(intake.needsBatch()).isFalse();
   }
 
   @Test
@@ -132,7 +137,7 @@ class FeedIntakeTest {
     FeedIntake intake = intake(F1, 8);
     intake.offer(put("k", 1));
     intake.close();
-    assertThat(intake.offer(put("late", 1))).isTrue();
+    intake.offer(put("late", 1));
     assertThat(counters.changesReceivedAfterTermEnded()).isEqualTo(1);
     assertThat(drainOneBatch(intake)).isFalse();
     assertThat(intake.isEmpty()).isTrue();
