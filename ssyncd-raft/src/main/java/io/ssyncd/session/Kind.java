@@ -1,6 +1,5 @@
 package io.ssyncd.session;
 
-import java.util.Arrays;
 import java.util.Locale;
 
 /**
@@ -25,6 +24,8 @@ public enum Kind {
   HAPROXY_SERVER(5),
   /** Run-time changes to HAProxy's maps and ACLs, grouped by file. */
   HAPROXY_MAP(6);
+
+  private static final Kind[] ALL = values();
 
   private final String word = name().toLowerCase(Locale.ROOT).replace('_', '-');
   private final int code;
@@ -129,7 +130,12 @@ public enum Kind {
 
   /** Returns whether {@code code} is the code of a known record kind. */
   public static boolean isCode(int code) {
-    return Arrays.stream(values()).anyMatch(kind -> kind.code == code);
+    for (Kind kind : ALL) {
+      if (kind.code == code) {
+        return true;
+      }
+    }
+    return false;
   }
 
   /**
@@ -138,7 +144,7 @@ public enum Kind {
    * @throws IllegalArgumentException if the code is unknown
    */
   public static Kind ofCode(int code) {
-    for (Kind kind : values()) {
+    for (Kind kind : ALL) {
       if (kind.code == code) {
         return kind;
       }

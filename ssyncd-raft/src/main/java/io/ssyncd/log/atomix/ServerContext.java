@@ -2,10 +2,13 @@ package io.ssyncd.log.atomix;
 
 import io.atomix.cluster.ClusterMembershipService;
 import io.atomix.cluster.MemberId;
+import io.atomix.primitive.PrimitiveId;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.impl.RaftServiceManager;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
+import io.atomix.protocols.raft.session.RaftSession;
+import io.atomix.protocols.raft.session.RaftSessionRegistry;
 import io.atomix.protocols.raft.storage.RaftStorage;
 import io.atomix.protocols.raft.storage.log.RaftLog;
 import io.atomix.protocols.raft.storage.log.RaftLogReader;
@@ -26,11 +29,13 @@ import io.ssyncd.log.atomix.storage.DurabilityGate;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.EntryApplier;
 import io.ssyncd.log.atomix.storage.SegmentedRaftLog;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collection;
 import java.util.Objects;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import org.jspecify.annotations.Nullable;
@@ -52,6 +57,7 @@ public final class ServerContext extends RaftContext {
   private final FlushMonitor flushes;
   private final DurabilityGate durability;
   private final EntryApplier applier;
+  private final RaftSessionRegistry clientSessions = new ClientSessions();
   private final AtomixLeaderInternals leaderInternals = new AtomixLeaderInternals(this);
   private final @Nullable SegmentedRaftLog log;
   private final @Nullable RaftLogReader reader;
@@ -230,6 +236,25 @@ public final class ServerContext extends RaftContext {
       applier.advance();
     }
     return previous;
+  }
+
+  /**
+   * Atomix lists the sessions for each applied entry, and its own registry builds a hash set from a
+   * stream.
+   */
+  private static final class ClientSessions extends RaftSessionRegistry {
+    @Override
+    public Collection<RaftSession> getSessions(PrimitiveId service) {
+      return Lists.filter(
+          getSessions(),
+          session ->
+              session.getService().serviceId().equals(service) && session.getState().active());
+    }
+  }
+
+  @Override
+  public RaftSessionRegistry getSessions() {
+    return clientSessions;
   }
 
   @Override

@@ -9,7 +9,6 @@ import io.atomix.protocols.raft.protocol.TransferResponse;
 import io.atomix.utils.serializer.Namespace;
 import io.atomix.utils.serializer.Serializer;
 import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Serialises Raft messages with Kryo. Incoming messages are untrusted, see {@link
@@ -40,14 +39,6 @@ public final class WireFormat implements Serializer {
   /** Follows the ordinary message in a {@link FlushedAppend}. */
   private static final byte FLUSHED = 1;
 
-  /** An append request or response, and its encoding. Neither is ever modified. */
-  private record Recent(Object message, byte[] bytes) {}
-
-  // Idle members repeat their heartbeats and responses, and a leader exchanges the same messages
-  // with each follower.
-  private volatile @Nullable Recent lastEncoded;
-  private volatile @Nullable Recent lastDecoded;
-
   private WireFormat() {}
 
   public static Serializer serializer() {
@@ -62,15 +53,8 @@ public final class WireFormat implements Serializer {
     if (message instanceof FlushedAppend.Response response) {
       return withFlushedMark(encode(response.ordinary));
     }
-    if (!isRepeatable(message)) {
-      return types.serialize(message);
-    }
-    Recent recent = lastEncoded;
-    if (recent == null || !recent.message.equals(message)) {
-      recent = new Recent(message, types.serialize(message));
-      lastEncoded = recent;
-    }
-    return recent.bytes;
+    byte[] bytes = CommitCodec.encode(message);
+    return bytes != null ? bytes : types.serialize(message);
   }
 
   private static byte[] withFlushedMark(byte[] ordinary) {
@@ -79,33 +63,25 @@ public final class WireFormat implements Serializer {
     return marked;
   }
 
-  /** Excludes a response with an error, because its {@code equals} ignores the error. */
-  private static boolean isRepeatable(Object message) {
-    return message instanceof AppendRequest
-        || (message instanceof AppendResponse response && response.error() == null);
-  }
-
   @Override
   @SuppressWarnings("unchecked")
   public <T> T decode(byte[] bytes) {
-    Recent recent = lastDecoded;
-    if (recent != null && Arrays.equals(recent.bytes, bytes)) {
-      return (T) recent.message;
-    }
-    Kryo kryo = readers.borrow();
     BoundedKryoInput input = new BoundedKryoInput(bytes);
-    Object message = kryo.readClassAndObject(input);
-    // Return the Kryo instance to the pool only on success, because a failed read may leave partial
-    // state in it.
-    readers.release(kryo);
-    if (isRepeatable(message)) {
-      if (input.position() < bytes.length && bytes[input.position()] == FLUSHED) {
-        message =
-            message instanceof AppendRequest request
-                ? new FlushedAppend.Request(request)
-                : new FlushedAppend.Response((AppendResponse) message);
-      }
-      lastDecoded = new Recent(message, bytes);
+    Object message = CommitCodec.decode(input);
+    if (message == null) {
+      Kryo kryo = readers.borrow();
+      input = new BoundedKryoInput(bytes);
+      message = kryo.readClassAndObject(input);
+      // Return the Kryo instance to the pool only on success, because a failed read may leave
+      // partial state in it.
+      readers.release(kryo);
+    }
+    boolean flushed = input.position() < input.limit() && input.readByte() == FLUSHED;
+    if (flushed && message instanceof AppendRequest request) {
+      return (T) new FlushedAppend.Request(request);
+    }
+    if (flushed && message instanceof AppendResponse response) {
+      return (T) new FlushedAppend.Response(response);
     }
     return (T) message;
   }

@@ -336,6 +336,13 @@ public final class SegmentStore implements Closeable {
     return payload;
   }
 
+  /** Moves a cursor as if it had read the last entry. */
+  public void moveToEnd(Cursor cursor) {
+    cursor.truncations = truncations;
+    cursor.nextIndex = lastIndex + 1;
+    cursor.nextOffset = endOffset;
+  }
+
   /**
    * Returns false if entries have been removed from the end of the log since the cursor's last
    * read.

@@ -11,6 +11,7 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AppliedIndexTracker;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.codec.CommitCodec;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 public final class StateMachineAdapter {
 
   /** The ID of the Atomix command that applies a log entry to ssyncd's state machine. */
-  public static final OperationId APPLY = OperationId.command("a");
+  public static final OperationId APPLY = CommitCodec.APPLY;
 
   /**
    * The read barrier operation. It changes nothing and returns the last index applied to the state

@@ -8,6 +8,7 @@ import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
+import io.ssyncd.log.atomix.codec.CommitCodec;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 import io.ssyncd.log.atomix.disk.SegmentStore;
 import java.io.IOException;
@@ -104,8 +105,13 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
 
   @Override
   public <T extends RaftLogEntry> Indexed<T> append(T entry) {
+    byte[] ordinary = CommitCodec.encodeForLog(entry);
     try {
-      RaftKryoRegistrations.STORAGE.serialize(entry, encoded.clear());
+      if (ordinary != null && ordinary.length <= encoded.capacity()) {
+        encoded.clear().put(ordinary);
+      } else {
+        RaftKryoRegistrations.STORAGE.serialize(entry, encoded.clear());
+      }
     } catch (KryoException e) {
       // An oversized entry fails only its own proposal.
       counters.tooLarge.increment();

@@ -111,12 +111,12 @@ public final class SegmentedRaftLog extends RaftLog {
     if (!open || index < segments.firstIndex() || index > segments.lastIndex()) {
       return null;
     }
+    if (newest != null && newest.index() == index && index == segments.lastIndex()) {
+      segments.moveToEnd(cursor);
+      return newest;
+    }
     try {
       ByteBuffer payload = segments.read(index, cursor);
-      if (newest != null && newest.index() == index) {
-        // The read has verified the file and moved the cursor. Only the decoding is saved.
-        return newest;
-      }
       int size = payload.remaining();
       return new Indexed<>(
           index, RaftKryoRegistrations.STORAGE.<RaftLogEntry>deserialize(payload), size);
