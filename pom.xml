@@ -555,6 +555,8 @@
             <compilerArgs>
               <!-- The product uses its own deprecated types. DeprecationRules reports the use of others. -->
               <arg>-Xlint:all,-processing,-serial,-options,-classfile,-deprecation</arg>
+              <!-- By default, each concatenation generates method handles at its first use, which cost memory and startup time. -->
+              <arg>-XDstringConcat=inline</arg>
             </compilerArgs>
           </configuration>
         </plugin>

@@ -42,7 +42,7 @@ rehearse() {
   # shellcheck disable=SC2086 # flags are words
   if [ "$1" = ssyncd ]; then
     mkdir "$work/play"
-    "$java" $java_flags -XX:TieredStopAtLevel=1 -XX:+UseG1GC -Xmx512m -Xshare:off \
+    "$java" $java_flags $netty_flags -XX:TieredStopAtLevel=1 -XX:+UseG1GC -Xmx512m -Xshare:off \
       "-XX:DumpLoadedClassList=$work/loaded" -cp "$class_path" io.ssyncd.daemon.DaemonCdsTrainingRun "$work/play" || return
     # Java 25 also lists generated classes, and rejects the list if their superclass is in an omitted jar.
     grep -v ' source: ' "$work/loaded" >"$work/classes"

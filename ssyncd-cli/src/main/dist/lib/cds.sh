@@ -44,6 +44,12 @@ classes_of() {
 tool_flags="-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -XX:-UsePerfData -Xmx256m -Xshare:auto
   -Xlog:disable -Xlog:all=error:stderr -Xlog:cds=off:stderr"
 
+# The daemon and its training run share these flags, so that both load the same classes. Netty's default
+# allocator would keep over 4 MB for a few connections; this pool grows in chunks of 256 KB.
+netty_flags="-Dio.netty.allocator.type=pooled -Dio.netty.allocator.maxOrder=5
+  -Dio.netty.allocator.numHeapArenas=1 -Dio.netty.allocator.numDirectArenas=1
+  -Dio.netty.leakDetection.level=disabled -Dio.netty.jfr.enabled=false"
+
 # archive_is_current: whether an archive was made of this Java and these jars.
 archive_is_current() {
   [ -r "$archive.of" ] || return 1

@@ -8,18 +8,12 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.tls.Authority;
 import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
-import io.ssyncd.pound.standin.Farm;
-import io.ssyncd.pound.standin.PoundCfgException;
-import io.ssyncd.pound.standin.PoundCfgWriter;
-import io.ssyncd.pound.standin.PoundSimulator;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.FileTime;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -28,26 +22,29 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Runs a two-member TLS cluster with simulated Pound proxies so that the JVM records which classes
- * a daemon loads. {@code lib/archive.sh} uses this run to build the class data sharing (CDS)
- * archive that speeds up the daemon's start. Other classes are still loaded from the jars.
+ * Runs a two-member TLS cluster so that the JVM records which classes a daemon loads. {@code
+ * lib/archive.sh} uses this run to build the class data sharing (CDS) archive that speeds up the
+ * daemon's start. Other classes are still loaded from the jars.
+ *
+ * <p>The whole archive is resident in every daemon, so the members use only the most common proxy,
+ * HAProxy. Nothing listens on its sockets, so a second cluster without a proxy runs the rest of a
+ * promotion.
  *
  * <p>An upgrade starts this run on a live balancer. The members therefore have no {@code promotion}
  * settings, with which they would signal the host's keepalived and depend on its configuration.
  */
 final class DaemonCdsTrainingRun {
-  private static final String FARM = "shop";
   private static final List<String> MEMBERS = List.of("a", "b");
-  private static final int CLIENTS = 100;
   private static final Duration ELECTION_WAIT_TIMEOUT = Duration.ofSeconds(60);
 
   private final Path directory;
-  private final List<PoundSimulator> pounds = new ArrayList<>();
+  private final boolean withHaproxy;
   private final List<DaemonRunner> daemons = new ArrayList<>();
-  private final CountDownLatch leaderIngests = new CountDownLatch(1);
+  private final CountDownLatch leaderPromoted = new CountDownLatch(1);
 
-  private DaemonCdsTrainingRun(Path directory) {
-    this.directory = directory;
+  private DaemonCdsTrainingRun(Path directory, boolean withHaproxy) throws IOException {
+    this.directory = Files.createDirectory(directory);
+    this.withHaproxy = withHaproxy;
   }
 
   /**
@@ -58,7 +55,12 @@ final class DaemonCdsTrainingRun {
    *     up
    */
   public static void main(String[] args) throws Exception {
-    System.exit(new DaemonCdsTrainingRun(Path.of(args[0])).runTrainingWorkload() ? ExitCode.OK : 1);
+    boolean trained =
+        new DaemonCdsTrainingRun(Path.of(args[0], "1"), /* withHaproxy= */ true)
+                .runTrainingWorkload()
+            && new DaemonCdsTrainingRun(Path.of(args[0], "2"), /* withHaproxy= */ false)
+                .runTrainingWorkload();
+    System.exit(trained ? ExitCode.OK : 1);
   }
 
   private boolean runTrainingWorkload() throws Exception {
@@ -73,13 +75,9 @@ final class DaemonCdsTrainingRun {
             .map(daemon -> CompletableFuture.supplyAsync(() -> runDaemon(daemon)))
             .toList();
     boolean leaderElected =
-        leaderIngests.await(ELECTION_WAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
-    if (leaderElected) {
-      pounds.forEach(pound -> pound.generateTraffic(CLIENTS, "client-"));
-    }
+        leaderPromoted.await(ELECTION_WAIT_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
     daemons.forEach(DaemonRunner::requestStop);
     exitCodes.forEach(CompletableFuture::join);
-    pounds.forEach(PoundSimulator::close);
     return leaderElected;
   }
 
@@ -91,16 +89,8 @@ final class DaemonCdsTrainingRun {
   }
 
   private void startMember(String member, List<Integer> ports)
-      throws IOException, PoundCfgException, SettingsException {
+      throws IOException, SettingsException {
     Path memberDirectory = Files.createDirectory(directory.resolve(member));
-    Farm farm = Farm.ofSpec(FARM, "2x600");
-    Path poundCfg =
-        Files.writeString(memberDirectory.resolve("pound.cfg"), PoundCfgWriter.write(farm));
-    // Backdate pound.cfg, so that the file appears older than the Pound process, as it normally is.
-    // The simulated Pound runs inside this JVM, which started before the file was written.
-    Files.setLastModifiedTime(poundCfg, FileTime.from(Instant.EPOCH));
-    pounds.add(
-        PoundSimulator.start(farm, memberDirectory, PoundSimulator.SimulatorOptions.DEFAULT));
     String config =
         """
         ssyncd {
@@ -112,15 +102,19 @@ final class DaemonCdsTrainingRun {
             tls { certificate = "%2$s/%1$s.crt", key = "%2$s/%1$s.key", ca = "%2$s/ca.crt" }
             members { a { address = "127.0.0.1:%3$d" }, b { address = "127.0.0.1:%4$d" } }
           }
-          http { socket-dir = "%2$s/%1$s", farms { shop { config = "%2$s/%1$s/pound.cfg" } } }
+          http { socket-dir = "%2$s/%1$s" }
+          haproxy {
+            enabled = %5$b, name = haproxy
+            peer = "%2$s/%1$s/peers.sock", admin-socket = "%2$s/%1$s/admin.sock"
+          }
           recent { enabled = false }
           metrics { listen = off }
         }
         """
-            .formatted(member, directory, ports.get(0), ports.get(1));
+            .formatted(member, directory, ports.get(0), ports.get(1), withHaproxy);
     Path file = Files.writeString(memberDirectory.resolve("ssyncd.conf"), config);
-    Main.commandLine().execute("--check", "--config", file.toString());
     Settings settings = SettingsFile.read(file);
+    Main.printCheckResult(settings, file);
     daemons.add(
         DaemonRunner.forCdsTrainingRun(
             settings, FilePermissionMonitor.forDaemon(settings, file), this::onNodeChange));
@@ -135,8 +129,8 @@ final class DaemonCdsTrainingRun {
   }
 
   private void onNodeChange(NodeChange change) {
-    if (change.state() == NodeState.INGESTING) {
-      leaderIngests.countDown();
+    if (change.state() == (withHaproxy ? NodeState.WRITING : NodeState.INGESTING)) {
+      leaderPromoted.countDown();
     }
   }
 }

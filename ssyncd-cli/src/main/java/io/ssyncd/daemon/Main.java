@@ -131,13 +131,38 @@ public final class Main implements Callable<Integer> {
       Security.setProperty("networkaddress.cache.ttl", "1");
       Security.setProperty("networkaddress.cache.negative.ttl", "1");
     }
-    CommandLine line = commandLine();
-    line.setExecutionExceptionHandler(
-        (e, commandLine, result) -> {
-          logger().error("The daemon is exiting because of an internal error.", e);
-          return ExitCode.INTERNAL;
-        });
-    System.exit(line.execute(args));
+    System.exit(execute(args));
+  }
+
+  /** Handles a service's usual command line without picocli, whose classes would stay in memory. */
+  private static int execute(String[] args) {
+    boolean onlyConfig =
+        args.length == 2
+            && (args[0].equals("--config") || args[0].equals("-c"))
+            && args[1].startsWith("/");
+    if (args.length > 0 && !onlyConfig) {
+      return commandLine()
+          .setExecutionExceptionHandler((e, line, result) -> reportInternalError(e))
+          .execute(args);
+    }
+    try {
+      Path file = Path.of(onlyConfig ? args[1] : DEFAULT_CONFIG);
+      return runDaemon(SettingsFile.read(file), file);
+    } catch (SettingsException e) {
+      return reportInvalidSettings(e);
+    } catch (InterruptedException | RuntimeException e) {
+      return reportInternalError(e);
+    }
+  }
+
+  private static int reportInternalError(Exception e) {
+    logger().error("The daemon is exiting because of an internal error.", e);
+    return ExitCode.INTERNAL;
+  }
+
+  private static int reportInvalidSettings(SettingsException e) {
+    e.problems().forEach(Main::printError);
+    return DiskErrors.isCausedByDiskError(e) ? ExitCode.TRY_AGAIN : ExitCode.CONFIGURATION;
   }
 
   /**
@@ -214,8 +239,7 @@ public final class Main implements Callable<Integer> {
     try {
       settings = SettingsFile.read(file);
     } catch (SettingsException e) {
-      e.problems().forEach(Main::printError);
-      return DiskErrors.isCausedByDiskError(e) ? ExitCode.TRY_AGAIN : ExitCode.CONFIGURATION;
+      return reportInvalidSettings(e);
     }
     if (check) {
       List<String> hostProblems =
@@ -241,7 +265,7 @@ public final class Main implements Callable<Integer> {
    * <p>A check that could not run, for example because DNS timed out, is printed as a note instead
    * of a warning. Notes do not change the verdict, because scripts may match its text.
    */
-  private static void printCheckResult(Settings settings, Path file) {
+  static void printCheckResult(Settings settings, Path file) {
     HostRequirementsCheck setup = new HostRequirementsCheck(settings);
     boolean fine = true;
     for (Warning each :

@@ -4,15 +4,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
-import ch.qos.logback.classic.joran.JoranConfigurator;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.OutputStreamAppender;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -24,14 +25,11 @@ class LogTextTest {
 
   @TempDir Path dir;
 
-  private List<String> logAndCaptureLines(String configuration, String message, Exception cause)
+  private List<String> logAndCaptureLines(boolean toFile, String message, Exception cause)
       throws Exception {
     LoggerContext context = new LoggerContext();
     context.setMDCAdapter(new LogbackMDCAdapter());
-    context.putProperty("SSYNCD_LOG_FILE", dir.resolve("log").toString());
-    JoranConfigurator configurator = new JoranConfigurator();
-    configurator.setContext(context);
-    configurator.doConfigure(LogTextTest.class.getResource(configuration));
+    LogConfigurator.applyDefaults(context, toFile ? dir.resolve("log").toString() : null);
     ByteArrayOutputStream out = new ByteArrayOutputStream();
     context
         .getLogger(Logger.ROOT_LOGGER_NAME)
@@ -44,11 +42,11 @@ class LogTextTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"/logback.xml", "/logback-daemon.xml"})
-  void escapesNewlinesAndTerminalControlsInLogMessages(String configuration) throws Exception {
+  @ValueSource(booleans = {false, true})
+  void escapesNewlinesAndTerminalControlsInLogMessages(boolean toFile) throws Exception {
     List<String> lines =
         logAndCaptureLines(
-            configuration,
+            toFile,
             LOG_INJECTION,
             new IOException(LOG_INJECTION, new IllegalStateException(LOG_INJECTION)));
 
@@ -64,11 +62,24 @@ class LogTextTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"/logback.xml", "/logback-daemon.xml"})
-  void leavesPlainMessageUnchanged(String configuration) throws Exception {
-    assertThat(logAndCaptureLines(configuration, "Müller", null))
+  @ValueSource(booleans = {false, true})
+  void leavesPlainMessageUnchanged(boolean toFile) throws Exception {
+    assertThat(logAndCaptureLines(toFile, "Müller", null))
         .singleElement()
         .asString()
         .endsWith(" WARN  Some: farm Müller, it\tsays");
+  }
+
+  @Test
+  void rotatesAFullLogFile() throws IOException {
+    Path file = Files.write(dir.resolve("log"), new byte[8 << 20]);
+    LoggerContext context = new LoggerContext();
+    context.setMDCAdapter(new LogbackMDCAdapter());
+    LogConfigurator.applyDefaults(context, file.toString());
+    context.getLogger("io.ssyncd.Some").info("rotated");
+    context.stop();
+
+    assertThat(dir.resolve("log.1")).hasSize(8 << 20);
+    assertThat(file).content().endsWith(" INFO  Some: rotated\n");
   }
 }

@@ -3,7 +3,7 @@ package io.ssyncd.ctl;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.ssyncd.ctl.client.JsonText;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;

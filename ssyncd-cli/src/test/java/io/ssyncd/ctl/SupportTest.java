@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.ctl.client.JsonText;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSocket;
 import io.ssyncd.node.warning.ClientDataRedactor;

@@ -3,6 +3,7 @@ package io.ssyncd.ctl.client;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ProgressUpdate;
 import io.ssyncd.cli.response.RecordResponses.ListingResponse;

@@ -3,6 +3,7 @@ package io.ssyncd.ctl.client;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.BufferedReader;

@@ -1,8 +1,8 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.ctl.client.CliContext;
-import io.ssyncd.ctl.client.JsonText;
 
 /** Prints the items of a streamed daemon response one at a time, without keeping them in memory. */
 interface ItemPrinter {

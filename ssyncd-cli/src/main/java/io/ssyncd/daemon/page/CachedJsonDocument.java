@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.page;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.JsonText;
 import java.time.Duration;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +21,7 @@ final class CachedJsonDocument {
   synchronized HttpResponseBody get() {
     HttpResponseBody body = cached;
     if (body == null || System.nanoTime() - cachedAtNanos >= maxAgeNanos) {
-      body = HttpResponseBody.of("application/json", source.get().toString());
+      body = HttpResponseBody.of("application/json", JsonText.serialize(source.get()));
       cached = body;
       cachedAtNanos = System.nanoTime();
     }

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.pair;
 
+import io.ssyncd.cli.LogConfigurator;
 import io.ssyncd.cli.response.PingResponse;
 import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.ShowModeResponse;
@@ -169,12 +170,12 @@ public final class DetachedDaemonLauncher {
         .redirectOutputTo(startupOutput)
         .mergeErrorsIntoOutput()
         .withEnvironmentVariable(STARTED_BY, Long.toString(ProcessHandle.current().pid()))
-        .withEnvironmentVariable("SSYNCD_LOG_FILE", logFile.toAbsolutePath().toString())
+        .withEnvironmentVariable(LogConfigurator.FILE_VARIABLE, logFile.toAbsolutePath().toString())
         .editEnvironment(
             environment ->
                 environment.merge(
                     "SSYNCD_JAVA_OPTS",
-                    "-Dlogback.configurationFile=logback-daemon.xml",
+                    "-D" + LogConfigurator.TO_FILE_PROPERTY + "=true",
                     (theirs, ours) -> ours + " " + theirs))
         .start()
         .process();

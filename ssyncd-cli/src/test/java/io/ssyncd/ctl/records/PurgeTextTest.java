@@ -2,9 +2,9 @@ package io.ssyncd.ctl.records;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.cli.response.PurgeResponse;
 import io.ssyncd.cli.response.ResponseJson;
-import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
 import org.junit.jupiter.api.Test;
 

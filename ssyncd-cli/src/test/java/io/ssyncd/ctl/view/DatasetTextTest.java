@@ -2,11 +2,11 @@ package io.ssyncd.ctl.view;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.cli.response.DataDropResponse;
 import io.ssyncd.cli.response.DataStatusResponse;
 import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.StatusResponse;
-import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
 import java.time.Instant;
 import org.junit.jupiter.api.Test;

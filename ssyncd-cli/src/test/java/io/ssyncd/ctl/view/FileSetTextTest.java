@@ -3,12 +3,12 @@ package io.ssyncd.ctl.view;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.cli.response.FilesDiffResponse;
 import io.ssyncd.cli.response.FilesHistoryResponse;
 import io.ssyncd.cli.response.FilesPublishResponse;
 import io.ssyncd.cli.response.FilesStatusResponse;
 import io.ssyncd.cli.response.ResponseJson;
-import io.ssyncd.ctl.client.JsonText;
 import java.io.IOException;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;

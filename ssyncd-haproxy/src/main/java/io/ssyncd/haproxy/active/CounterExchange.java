@@ -117,7 +117,10 @@ public final class CounterExchange {
   private final DeadlineTimer timer;
   private final long incarnation;
   private final Map<String, Peer> peers = new HashMap<>();
-  private final ByteBuffer buffer = ByteBuffer.allocate(PeerEndpoints.MAX_REQUEST_BYTES);
+
+  /** Empty until the first request, because most clusters sum no table. */
+  private ByteBuffer buffer = ByteBuffer.allocate(0);
+
   private volatile @Nullable PeerEndpoints cluster;
   private Set<String> reachable = Set.of();
   private long nextSweepNanos;
@@ -261,6 +264,9 @@ public final class CounterExchange {
   private byte[] encode(Peer peer, List<OpaqueKey> keys) {
     List<CounterShare> shares = store.shares(CounterStore.SELF::equals);
     Map<Scope, Integer> indexes = new HashMap<>();
+    if (buffer.capacity() == 0) {
+      buffer = ByteBuffer.allocate(PeerEndpoints.MAX_REQUEST_BYTES);
+    }
     buffer.clear().put(REQUEST_TYPE).putLong(incarnation).putLong(++sequence | peer.sentFlags);
     Varint.write(shares.size(), buffer);
     for (CounterShare share : shares) {

@@ -1,8 +1,9 @@
 package io.ssyncd.daemon.control.socket;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlResponse;
@@ -40,7 +41,6 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   private final SocketChannel channel;
   private final ControlAccessRole role;
-  private final ObjectMapper json;
   private final ByteArrayOutputStream pending = new ByteArrayOutputStream(CHUNK_BYTES);
 
   /**
@@ -66,10 +66,9 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   private volatile boolean evicted;
 
-  ControlConnection(SocketChannel channel, ControlAccessRole role, ObjectMapper json) {
+  ControlConnection(SocketChannel channel, ControlAccessRole role) {
     this.channel = channel;
     this.role = role;
-    this.json = json;
   }
 
   /**
@@ -184,7 +183,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   @Override
   public void sendItem(JsonNode item) throws IOException {
-    appendJsonLineToOutputBuffer(json.createObjectNode().set("item", item));
+    appendJsonLineToOutputBuffer(JsonNodeFactory.instance.objectNode().set("item", item));
     if (pending.size() >= CHUNK_BYTES) {
       flush();
     }
@@ -192,7 +191,7 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   @Override
   public void sendResult(int exit, JsonNode result) throws IOException {
-    ObjectNode last = json.createObjectNode();
+    ObjectNode last = JsonNodeFactory.instance.objectNode();
     last.put("exit", exit);
     last.set("result", result);
     appendJsonLineToOutputBuffer(last);
@@ -201,12 +200,13 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
 
   @Override
   public void sendError(int exit, String error) throws IOException {
-    appendJsonLineToOutputBuffer(json.createObjectNode().put("exit", exit).put("error", error));
+    appendJsonLineToOutputBuffer(
+        JsonNodeFactory.instance.objectNode().put("exit", exit).put("error", error));
     flush();
   }
 
   private void appendJsonLineToOutputBuffer(JsonNode node) throws IOException {
-    pending.write(json.writeValueAsString(node).getBytes(StandardCharsets.UTF_8));
+    pending.write(JsonText.serialize(node).getBytes(StandardCharsets.UTF_8));
     pending.write('\n');
   }
 

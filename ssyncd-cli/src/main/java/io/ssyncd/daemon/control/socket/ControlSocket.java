@@ -1,8 +1,8 @@
 package io.ssyncd.daemon.control.socket;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.JsonText;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -72,7 +72,6 @@ public final class ControlSocket implements AutoCloseable {
       PosixFilePermissions.fromString("rw-rw----");
 
   private static final Logger log = LoggerFactory.getLogger(ControlSocket.class);
-  private static final ObjectMapper JSON = new ObjectMapper();
 
   private final ControlAccessRole role;
   private final Path path;
@@ -162,7 +161,7 @@ public final class ControlSocket implements AutoCloseable {
           channel.close();
           continue;
         }
-        ControlConnection connection = new ControlConnection(channel, role, JSON);
+        ControlConnection connection = new ControlConnection(channel, role);
         open.add(connection);
         boolean withinLimit = isConnectionCountWithinLimit();
         Threads.startDaemon("control", () -> serveOneRequestAndClose(connection, withinLimit));
@@ -202,7 +201,7 @@ public final class ControlSocket implements AutoCloseable {
       }
       JsonNode request;
       try {
-        request = JSON.readTree(line.get());
+        request = JsonText.parseFirst(line.get());
       } catch (IOException e) {
         connection.sendError(ExitCode.USAGE, "the request is not valid JSON");
         return;

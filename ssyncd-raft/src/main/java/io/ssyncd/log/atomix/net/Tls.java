@@ -16,7 +16,7 @@ import io.ssyncd.log.tls.Credentials;
 import io.ssyncd.log.tls.CredentialsException;
 import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
-import java.security.NoSuchAlgorithmException;
+import java.security.GeneralSecurityException;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
@@ -28,9 +28,11 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import javax.net.ssl.KeyManager;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
 import javax.net.ssl.SSLPeerUnverifiedException;
+import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -128,11 +130,14 @@ public final class Tls {
    */
   private static List<String> preferredCipherSuites() throws SSLException {
     try {
-      String[] all = SSLContext.getDefault().getDefaultSSLParameters().getCipherSuites();
+      // The default context would keep all of the system's CA certificates in memory.
+      SSLContext context = SSLContext.getInstance("TLS");
+      context.init(new KeyManager[0], new TrustManager[0], null);
+      String[] all = context.getDefaultSSLParameters().getCipherSuites();
       return Arrays.stream(all)
           .sorted(Comparator.comparing(name -> !name.contains("CHACHA20")))
           .toList();
-    } catch (NoSuchAlgorithmException e) {
+    } catch (GeneralSecurityException e) {
       throw new SSLException(e);
     }
   }

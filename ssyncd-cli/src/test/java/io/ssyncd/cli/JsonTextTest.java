@@ -1,4 +1,4 @@
-package io.ssyncd.ctl.client;
+package io.ssyncd.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;

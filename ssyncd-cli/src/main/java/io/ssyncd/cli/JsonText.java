@@ -1,4 +1,4 @@
-package io.ssyncd.ctl.client;
+package io.ssyncd.cli;
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Parses and serializes JSON with Jackson's streaming API only, because loading an ObjectMapper
- * would take about a third of ssyncdctl's run time.
+ * would take about a third of ssyncdctl's run time, and 3 MB of the daemon's memory.
  *
  * <p>The output is safe for a terminal: all control characters are escaped, including non-ASCII
  * ones.
@@ -49,6 +49,14 @@ public final class JsonText {
         throw new JsonParseException(parser, "unexpected text after the JSON document");
       }
       return node;
+    }
+  }
+
+  /** Like {@link #parse}, but ignores anything after the first document. */
+  public static JsonNode parseFirst(byte[] text) throws IOException {
+    try (JsonParser parser = FACTORY.createParser(text)) {
+      JsonToken first = parser.nextToken();
+      return first == null ? MissingNode.getInstance() : readValue(parser, first);
     }
   }
 
@@ -85,6 +93,7 @@ public final class JsonText {
       }
       case STRING -> generator.writeString(node.textValue());
       case BOOLEAN -> generator.writeBoolean(node.booleanValue());
+      case BINARY -> generator.writeBinary(node.binaryValue());
       case NUMBER -> writeNumber(node, generator);
       default -> generator.writeNull();
     }
