@@ -315,6 +315,7 @@ public final class Main implements Callable<Integer> {
         printError("ssyncd: warning: " + warning.text());
       }
     }
+    SmallHeapTrimmer.start();
     try {
       return DaemonRunner.create(settings, files).run();
     } catch (IOException | LogRefusedException | IllegalArgumentException e) {

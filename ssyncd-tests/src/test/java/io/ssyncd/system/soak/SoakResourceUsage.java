@@ -82,7 +82,9 @@ final class SoakResourceUsage {
   void sample(TestClusterMember member, long pid, long seconds, boolean leads, int sessions) {
     try {
       if (!leads) {
-        ExternalCommand.run(List.of("jcmd", Long.toString(pid), "GC.run")).assertSuccess();
+        // A histogram forces a full collection, whereas GC.run only starts a marking cycle.
+        ExternalCommand.run(List.of("jcmd", Long.toString(pid), "GC.class_histogram"))
+            .assertSuccess();
       }
       Path proc = Path.of("/proc/" + pid);
       Sample sample =
