@@ -32,9 +32,7 @@ final class SmallHeapTrimmer {
   /** Starts a thread that ends with the JVM. */
   static void start() {
     if (ModuleLayer.boot().findModule("jdk.management").isPresent()) {
-      Thread thread = Threads.newThread("ssyncd-heap", SmallHeapTrimmer::run);
-      thread.setDaemon(true);
-      thread.start();
+      Threads.newDaemon("ssyncd-heap", SmallHeapTrimmer::run).start();
     }
   }
 
