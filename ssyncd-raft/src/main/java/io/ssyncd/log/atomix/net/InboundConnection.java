@@ -353,7 +353,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       counters.droppedMessages.increment();
       return;
     }
-    var unused = channel.writeAndFlush(frame.encode(channel.alloc()));
+    ((FrameChannel) channel).send(frame);
   }
 
   private void logAndClose(ChannelHandlerContext context, String reason) {

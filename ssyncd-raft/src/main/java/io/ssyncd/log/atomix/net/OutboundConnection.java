@@ -291,7 +291,7 @@ final class OutboundConnection {
               "the send buffer of the connection to " + peerName + " is full"));
       return;
     }
-    var unused = openChannel.writeAndFlush(request.frame().encode(openChannel.alloc()));
+    ((FrameChannel) openChannel).send(request.frame());
   }
 
   /**

@@ -3,14 +3,13 @@ package io.ssyncd.log.atomix.net;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.ChannelOption;
 import io.netty.channel.EventLoopGroup;
 import io.netty.channel.WriteBufferWaterMark;
 import io.netty.channel.nio.NioEventLoopGroup;
-import io.netty.channel.socket.nio.NioServerSocketChannel;
-import io.netty.channel.socket.nio.NioSocketChannel;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.SharedKey;
@@ -46,7 +45,7 @@ public final class Transport {
   /** The number of unsent bytes at which a connection stops accepting further messages. */
   private static final int SEND_BUFFER_LIMIT_BYTES = 4 * 1024 * 1024;
 
-  /** One thread serves all connections, so a message to all followers costs one wake-up. */
+  /** One thread serves all connections, so the followers' responses can share a wake-up. */
   private static final int THREADS = 1;
 
   private static final long CERTIFICATE_CHECK_MILLIS = 2000;
@@ -144,7 +143,7 @@ public final class Transport {
     this.bootstrap =
         new Bootstrap()
             .group(loops)
-            .channel(NioSocketChannel.class)
+            .channelFactory((ChannelFactory<FrameChannel>) FrameChannel::new)
             .option(ChannelOption.TCP_NODELAY, true)
             .option(ChannelOption.SO_KEEPALIVE, true)
             .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, 1000)
@@ -295,7 +294,7 @@ public final class Transport {
   private ServerBootstrap newServerBootstrap() {
     return new ServerBootstrap()
         .group(loops)
-        .channel(NioServerSocketChannel.class)
+        .channelFactory((ChannelFactory<FrameChannel.Listener>) FrameChannel.Listener::new)
         .option(ChannelOption.SO_REUSEADDR, true)
         .option(ChannelOption.SO_BACKLOG, 128)
         .childOption(ChannelOption.TCP_NODELAY, true)

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.net;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /**
@@ -58,14 +59,22 @@ record TransportFrame(byte frameType, long id, String subject, byte[] payload) {
     return frameType == REQUEST ? size + 1 + subject.getBytes(StandardCharsets.UTF_8).length : size;
   }
 
-  ByteBuf encode(ByteBufAllocator allocator) {
+  ByteBuffer encode() {
     int size = size();
-    ByteBuf out = allocator.buffer(LENGTH_BYTES + size);
-    out.writeInt(size).writeByte(frameType).writeLong(id);
+    ByteBuffer out =
+        ByteBuffer.allocate(LENGTH_BYTES + size).putInt(size).put(frameType).putLong(id);
     if (frameType == REQUEST) {
-      HandshakeRequest.writeText(out, subject);
+      byte[] text = subject.getBytes(StandardCharsets.UTF_8);
+      if (text.length > TransportIdentity.MAX_NAME_BYTES) {
+        throw new IllegalArgumentException("the subject " + subject + " is too long");
+      }
+      out.put((byte) text.length).put(text);
     }
-    return out.writeBytes(payload);
+    return out.put(payload).flip();
+  }
+
+  ByteBuf encode(ByteBufAllocator allocator) {
+    return allocator.buffer(LENGTH_BYTES + size()).writeBytes(encode());
   }
 
   /**
