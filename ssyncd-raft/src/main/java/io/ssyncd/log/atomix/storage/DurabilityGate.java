@@ -55,12 +55,12 @@ public final class DurabilityGate {
 
   /**
    * Returns whether the leader's log is flushed up to the index. It waits briefly for the flush,
-   * unless the previous flush would have been too slow. Call it on the Raft thread.
+   * unless the previous flushes would have been too slow. Call it on the Raft thread.
    */
   public boolean flushBeforeSending(long index) {
     if (index > recorder.durableIndex()
         && index != awaitedIndex
-        && syncer.lastDurationNanos() <= MAX_SEND_DELAY_NANOS) {
+        && syncer.expectedDurationNanos() <= MAX_SEND_DELAY_NANOS) {
       awaitedIndex = index;
       CountDownLatch ended = new CountDownLatch(1);
       var unused = syncer.whenSynced().whenComplete((done, error) -> ended.countDown());

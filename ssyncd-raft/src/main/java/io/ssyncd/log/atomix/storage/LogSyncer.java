@@ -32,6 +32,7 @@ public final class LogSyncer {
   private boolean dirty;
   private long lastSyncNanos = System.nanoTime();
   private long lastDurationNanos;
+  private long previousDurationNanos;
   private @Nullable CompletableFuture<Void> running;
   private @Nullable CompletableFuture<Void> next;
 
@@ -96,9 +97,9 @@ public final class LogSyncer {
     return sharedSync;
   }
 
-  /** Returns how long the latest finished sync took. */
-  synchronized long lastDurationNanos() {
-    return lastDurationNanos;
+  /** Returns the shorter of the last two syncs, because one slow sync predicts no other. */
+  synchronized long expectedDurationNanos() {
+    return Math.min(lastDurationNanos, previousDurationNanos);
   }
 
   private void syncAndCompleteWaiters() {
@@ -114,6 +115,7 @@ public final class LogSyncer {
     synchronized (this) {
       running = null;
       lastSyncNanos = System.nanoTime();
+      previousDurationNanos = lastDurationNanos;
       lastDurationNanos = lastSyncNanos - startNanos;
       // After a failed fsync, keep the log marked as unsynced, so that no entry is acknowledged
       // before the member halts.
