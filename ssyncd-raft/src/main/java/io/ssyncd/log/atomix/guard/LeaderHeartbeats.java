@@ -4,9 +4,13 @@ import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.utils.concurrent.Scheduled;
 import java.time.Duration;
+import java.util.Collections;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
@@ -17,13 +21,26 @@ import org.jspecify.annotations.Nullable;
  * that was sent in a later millisecond. It also sends heartbeats to members that have just received
  * entries. This class does neither, so a steady stream of entries replaces all heartbeats. Runs on
  * the Raft thread.
+ *
+ * <p>A follower that has the whole committed log tells Atomix nothing new by accepting a heartbeat.
+ * Such a heartbeat bypasses Atomix, so that its response does not wake the Raft thread. The request
+ * is the same, and as in Atomix, only one is in flight. After a rejection or a failure, Atomix
+ * sends the next one.
  */
 public final class LeaderHeartbeats {
   private final RaftContext context;
   private final AtomixLeaderInternals leader;
   private final Map<MemberId, Long> lastAppendNanos = new ConcurrentHashMap<>();
+  private final Map<MemberId, CompletableFuture<Boolean>> directHeartbeats = new HashMap<>();
+  private DirectSender directSender = (member, request) -> null;
   private @Nullable Scheduled timer;
   private long lastRoundNanos = System.nanoTime();
+
+  /** Sends a heartbeat whose response Atomix does not see. */
+  interface DirectSender {
+    /** Returns whether the follower has accepted it, or null if Atomix must send this heartbeat. */
+    @Nullable CompletableFuture<Boolean> send(MemberId member, AppendRequest heartbeat);
+  }
 
   LeaderHeartbeats(RaftContext context, AtomixLeaderInternals leader) {
     this.context = context;
@@ -42,6 +59,7 @@ public final class LeaderHeartbeats {
       timer = null;
     }
     lastAppendNanos.clear();
+    directHeartbeats.clear();
     if (context.getRole() == RaftServer.Role.LEADER) {
       leader.cancelHeartbeatTimer();
       schedule(Duration.ZERO, send);
@@ -86,6 +104,11 @@ public final class LeaderHeartbeats {
     return silenceNanos >= context.getHeartbeatInterval().toNanos() * 3 / 4;
   }
 
+  /** Call it before the first role. */
+  void setDirectSender(DirectSender sender) {
+    directSender = sender;
+  }
+
   void recordAppendSent(MemberId member) {
     lastAppendNanos.put(member, System.nanoTime());
   }
@@ -103,6 +126,70 @@ public final class LeaderHeartbeats {
     for (RaftMemberContext member : context.getCluster().getRemoteMemberStates()) {
       Long sent = lastAppendNanos.get(member.getMember().memberId());
       if (context.getRole() == RaftServer.Role.LEADER && (sent == null || isDue(now - sent))) {
+        sendHeartbeat(member);
+      }
+    }
+  }
+
+  private void sendHeartbeat(RaftMemberContext member) {
+    MemberId name = member.getMember().memberId();
+    CompletableFuture<Boolean> previous = directHeartbeats.get(name);
+    boolean level = isLevel(member);
+    if (level && previous != null && !previous.isDone()) {
+      return;
+    }
+    long term = context.getTerm();
+    long index = context.getCommitIndex();
+    // A leader starts its term with an entry, so its last entry has the current term.
+    CompletableFuture<Boolean> accepted =
+        level
+            ? directSender.send(
+                name,
+                new AppendRequest(
+                    term,
+                    context.getCluster().getMember().memberId().id(),
+                    index,
+                    term,
+                    Collections.emptyList(),
+                    index))
+            : null;
+    if (accepted == null) {
+      leader.sendAppend(member);
+      return;
+    }
+    recordAppendSent(name);
+    directHeartbeats.put(name, accepted);
+    var unused =
+        accepted.whenComplete(
+            (yes, error) -> {
+              if (error != null || !yes) {
+                context
+                    .getThreadContext()
+                    .execute(() -> onDirectHeartbeatFailed(member, term, error == null));
+              }
+            });
+  }
+
+  private boolean isLevel(RaftMemberContext member) {
+    long lastIndex = context.getLogWriter().getLastIndex();
+    return member.canHeartbeat()
+        && member.getFailureCount() == 0
+        && member.getMatchIndex() == lastIndex
+        && context.getCommitIndex() == lastIndex
+        && member.getConfigTerm() == context.getTerm()
+        && member.getConfigIndex() >= context.getCluster().getConfiguration().index();
+  }
+
+  /**
+   * Counts the failure as Atomix would. A rejection may mean a newer term or a lost log, which
+   * Atomix must see at once.
+   */
+  private void onDirectHeartbeatFailed(RaftMemberContext member, long term, boolean rejected) {
+    if (context.getRole() == RaftServer.Role.LEADER
+        && context.getTerm() == term
+        && context.getLog().isOpen()) {
+      member.incrementFailureCount();
+      if (rejected) {
         leader.sendAppend(member);
       }
     }

@@ -107,6 +107,7 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
    * that need such a check fail until this method is called.
    */
   public void setElectionEligibility(ElectionEligibility serverEligibility) {
+    serverEligibility.heartbeats().setDirectSender(this::sendDirectHeartbeat);
     eligibility = serverEligibility;
   }
 
@@ -157,6 +158,25 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
       paced = paced.thenCombine(flushed, (response, done) -> response);
     }
     return passToAtomix(member, paced);
+  }
+
+  private @Nullable CompletableFuture<Boolean> sendDirectHeartbeat(
+      MemberId member, AppendRequest request) {
+    if (flushes.isHung()) {
+      return null;
+    }
+    CompletableFuture<AppendResponse> sent = super.append(member, request);
+    // An occasional flush of the unchanged log shows whether an idle leader's disk hangs.
+    var unused = durability.startFlush();
+    return sent.thenApply(
+        response -> {
+          boolean accepted =
+              isOk(response) && response.succeeded() && response.term() == request.term();
+          if (accepted) {
+            lastContact.recordContact(member.id());
+          }
+          return accepted;
+        });
   }
 
   /** Completes on the Raft thread, unless the response is stale. */

@@ -13,6 +13,9 @@ import io.ssyncd.log.atomix.StandaloneRaftServer;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -64,6 +67,28 @@ class LeaderHeartbeatsTest {
           },
           LogCluster.TIMEOUT);
       assertThat(awaitStableAppendCount(server)).isEqualTo(before + 3);
+
+      CompletableFuture<Boolean> accepted = new CompletableFuture<>();
+      List<MemberId> direct = new CopyOnWriteArrayList<>();
+      thread.runAndWait(
+          () -> {
+            heartbeats.setDirectSender(
+                (member, request) -> {
+                  direct.add(member);
+                  return accepted;
+                });
+            heartbeats.sendHeartbeats();
+          },
+          LogCluster.TIMEOUT);
+      assertThat(direct).containsExactly(MemberId.from("B"));
+      assertThat(awaitStableAppendCount(server))
+          .as("the heartbeat bypasses Atomix")
+          .isEqualTo(before + 3);
+
+      accepted.complete(false);
+      assertThat(awaitStableAppendCount(server))
+          .as("Atomix repeats a rejected heartbeat")
+          .isEqualTo(before + 4);
     }
   }
 
