@@ -100,10 +100,10 @@ class DirectoryPeersTest {
     start("b", "id", config());
     notices.put("w", Bytes.of(new byte[] {1, 0, 0, 9, 0}));
 
-    assertThat(own.describe(config(), 0))
+    assertThat(own.describe(config()))
         .containsExactly(
-            new DirectoryPeers.Member("b", false, true, true, Duration.ZERO),
-            new DirectoryPeers.Member("w", true, false, false, Duration.ZERO));
+            new DirectoryPeers.Member("b", false, true, true, false, false),
+            new DirectoryPeers.Member("w", true, false, false, false, false));
   }
 
   private static DirectoryConfig config(String... members) {
