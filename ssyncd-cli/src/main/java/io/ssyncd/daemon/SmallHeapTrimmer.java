@@ -18,6 +18,13 @@ final class SmallHeapTrimmer {
   private static final String MIN_FREE = "MinHeapFreeRatio";
   private static final String MAX_FREE = "MaxHeapFreeRatio";
   private static final String FREE_PERCENT = "30";
+
+  /** With less room, G1 would start a marking cycle after every other collection. */
+  private static final String BUSY_FREE_PERCENT = "45";
+
+  /** More frequent collections mean that the member is busy. */
+  private static final Duration MIN_COLLECTION_INTERVAL = Duration.ofSeconds(8);
+
   private static final long MAX_USED_BYTES = 32 << 20;
   private static final long TOLERATED_GROWTH_BYTES = 4 << 20;
   private static final Duration TRIM_INTERVAL = Duration.ofSeconds(30);
@@ -67,7 +74,9 @@ final class SmallHeapTrimmer {
     long trimmedBytes = 0;
     long nextTrimNanos = System.nanoTime();
     while (true) {
+      long startNanos = System.nanoTime();
       awaitCollection();
+      boolean busy = System.nanoTime() - startNanos < MIN_COLLECTION_INTERVAL.toNanos();
       long size = heap.totalMemory();
       trimmedBytes = Math.min(trimmedBytes, size);
       // The order of the calls matters, because the JVM rejects a minimum above the maximum.
@@ -76,8 +85,10 @@ final class SmallHeapTrimmer {
         jvm.setVMOption(MIN_FREE, initialMinFree.getValue());
         continue;
       }
+      String freePercent = busy ? BUSY_FREE_PERCENT : FREE_PERCENT;
       jvm.setVMOption(MIN_FREE, FREE_PERCENT);
-      jvm.setVMOption(MAX_FREE, FREE_PERCENT);
+      jvm.setVMOption(MAX_FREE, freePercent);
+      jvm.setVMOption(MIN_FREE, freePercent);
       if (size > trimmedBytes + TOLERATED_GROWTH_BYTES && System.nanoTime() - nextTrimNanos >= 0) {
         System.gc();
         // A cycle leaves its garbage to later collections, so repeat while the heap shrinks.
