@@ -141,10 +141,8 @@ final class EmbeddedRaftServer {
     guards = dependencies.logWriteComponents();
     FlushMonitor flushes = guards.flushes();
     VotingRestrictionAfterLogLoss lostLog = new VotingRestrictionAfterLogLoss(config);
-    Supplier<Duration> requestTimeout =
-        () ->
-            RaftRequestTimeout.forElectionTimeout(config.electionTimeout())
-                .plus(flushes.timers().allowance());
+    Duration usualTimeout = RaftRequestTimeout.forElectionTimeout(config.electionTimeout());
+    Supplier<Duration> requestTimeout = () -> usualTimeout.plus(flushes.timers().allowance());
     RaftServerProtocol network =
         new RaftServerCommunicator(
             LogFiles.PREFIX,

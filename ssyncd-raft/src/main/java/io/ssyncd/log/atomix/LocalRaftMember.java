@@ -354,7 +354,7 @@ final class LocalRaftMember {
   }
 
   private boolean hasQuorum(RaftRoleLeaderAndTerm raftState) {
-    Duration window = config.electionTimeout().multipliedBy(QUORUM_TIMEOUTS);
+    Duration window = Duration.ofNanos(config.electionTimeout().toNanos() * QUORUM_TIMEOUTS);
     String leader = raftState.leader();
     SlowDiskTimers timers = flushes.timers();
     if (leader == null

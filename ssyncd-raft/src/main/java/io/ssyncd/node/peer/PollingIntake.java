@@ -10,7 +10,7 @@ import java.util.function.BooleanSupplier;
 public interface PollingIntake extends Intake {
   /**
    * Sets the action that offers the source's unread changes. It must not block. It returns whether
-   * it has offered changes, and relies on another poll after the commit interval.
+   * the source relies on another poll after the commit interval.
    */
   void setPoller(BooleanSupplier poller);
 

@@ -137,7 +137,7 @@ class FeedIntakeTest {
     FeedIntake intake = intake(F1, 8);
     intake.offer(put("k", 1));
     intake.close();
-    intake.offer(put("late", 1));
+    assertThat(intake.offer(put("late", 1))).isTrue();
     assertThat(counters.changesReceivedAfterTermEnded()).isEqualTo(1);
     assertThat(drainOneBatch(intake)).isFalse();
     assertThat(intake.isEmpty()).isTrue();

@@ -63,7 +63,7 @@ public record SlowDiskTimers(Duration ownFlush, Duration peerFlush) {
    * its first commit, or a proposal and its retry.
    */
   public Duration operationAllowance() {
-    return allowance().multipliedBy(2);
+    return Duration.ofNanos(2 * allowance().toNanos());
   }
 
   private static Duration allowanceFor(Duration flush) {

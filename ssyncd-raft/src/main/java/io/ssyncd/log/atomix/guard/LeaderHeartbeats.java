@@ -24,8 +24,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A follower that has the whole committed log tells Atomix nothing new by accepting a heartbeat.
  * Such a heartbeat bypasses Atomix, so that its response does not wake the Raft thread. The request
- * is the same, and as in Atomix, only one is in flight. After a rejection or a failure, Atomix
- * sends the next one.
+ * is the same, and as in Atomix, the next one waits for its response. After a rejection or a
+ * failure, Atomix sends the next one.
  */
 public final class LeaderHeartbeats {
   private final RaftContext context;
@@ -134,15 +134,15 @@ public final class LeaderHeartbeats {
   private void sendHeartbeat(RaftMemberContext member) {
     MemberId name = member.getMember().memberId();
     CompletableFuture<Boolean> previous = directHeartbeats.get(name);
-    boolean level = isLevel(member);
-    if (level && previous != null && !previous.isDone()) {
+    boolean caughtUp = isCaughtUp(member);
+    if (caughtUp && previous != null && !previous.isDone()) {
       return;
     }
     long term = context.getTerm();
     long index = context.getCommitIndex();
     // A leader starts its term with an entry, so its last entry has the current term.
     CompletableFuture<Boolean> accepted =
-        level
+        caughtUp
             ? directSender.send(
                 name,
                 new AppendRequest(
@@ -170,7 +170,7 @@ public final class LeaderHeartbeats {
             });
   }
 
-  private boolean isLevel(RaftMemberContext member) {
+  private boolean isCaughtUp(RaftMemberContext member) {
     long lastIndex = context.getLogWriter().getLastIndex();
     return member.canHeartbeat()
         && member.getFailureCount() == 0

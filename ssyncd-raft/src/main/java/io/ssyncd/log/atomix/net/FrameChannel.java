@@ -39,8 +39,8 @@ final class FrameChannel extends NioSocketChannel {
 
   private final Object sendLock = new Object();
 
-  /** The writes that Netty has not passed to the socket yet. Increased only under the lock. */
-  private final AtomicInteger queuedWrites = new AtomicInteger();
+  /** The bytes that Netty has not passed to the socket yet. Increased only under the lock. */
+  private final AtomicInteger queuedBytes = new AtomicInteger();
 
   private @Nullable ByteBuffer tlsRecord;
 
@@ -90,10 +90,16 @@ final class FrameChannel extends NioSocketChannel {
     }
   }
 
+  /** Netty does not count the writes that the network thread has queued for itself. */
+  @Override
+  public boolean isWritable() {
+    return super.isWritable() && queuedBytes.get() <= config().getWriteBufferHighWaterMark();
+  }
+
   /** The outbound buffer also holds Netty's own TLS records. */
   private boolean hasNothingQueued() {
     ChannelOutboundBuffer unsent = unsafe().outboundBuffer();
-    return queuedWrites.get() == 0 && unsent != null && unsent.totalPendingWriteBytes() == 0;
+    return queuedBytes.get() == 0 && unsent != null && unsent.totalPendingWriteBytes() == 0;
   }
 
   /** Returns the next TLS record. If that is a key update, the frame stays unconsumed. */
@@ -109,9 +115,21 @@ final class FrameChannel extends NioSocketChannel {
   }
 
   private void enqueue(ChannelOutboundInvoker target, ByteBuf bytes) {
-    queuedWrites.incrementAndGet();
+    int size = bytes.readableBytes();
+    queuedBytes.addAndGet(size);
     Runnable write =
-        () -> target.writeAndFlush(bytes).addListener(done -> queuedWrites.decrementAndGet());
+        () ->
+            target
+                .writeAndFlush(bytes)
+                .addListener(
+                    done -> {
+                      if (done.isSuccess()) {
+                        queuedBytes.addAndGet(-size);
+                      } else {
+                        // The peer may have received half a frame.
+                        NettyChannels.close(this);
+                      }
+                    });
     if (eventLoop().inEventLoop()) {
       // An immediate write would overtake those that other threads have queued.
       eventLoop().execute(write);

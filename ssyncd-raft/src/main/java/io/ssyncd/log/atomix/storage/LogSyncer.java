@@ -97,7 +97,9 @@ public final class LogSyncer {
     return sharedSync;
   }
 
-  /** Returns the shorter of the last two syncs, because one slow sync predicts no other. */
+  /**
+   * Returns the shorter of the last two syncs, because a single slow sync is usually an outlier.
+   */
   synchronized long expectedDurationNanos() {
     return Math.min(lastDurationNanos, previousDurationNanos);
   }

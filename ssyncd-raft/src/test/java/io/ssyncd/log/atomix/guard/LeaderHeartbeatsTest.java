@@ -86,6 +86,7 @@ class LeaderHeartbeatsTest {
           .isEqualTo(before + 3);
 
       accepted.complete(false);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.sentCount("append") > before + 3);
       assertThat(awaitStableAppendCount(server))
           .as("Atomix repeats a rejected heartbeat")
           .isEqualTo(before + 4);
