@@ -120,7 +120,7 @@ public final class CrashSafeSnapshotStore extends SnapshotStore {
 
   /** Detects a deleted or truncated snapshot without reading it. */
   synchronized void checkFileSize() {
-    if (pathOf(index).toFile().length() < bytes) {
+    if (bytes > 0 && pathOf(index).toFile().length() < bytes) {
       reportDamage(index, new IOException("the file was truncated or deleted"));
     }
   }
