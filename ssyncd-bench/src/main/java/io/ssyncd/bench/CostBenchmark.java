@@ -35,7 +35,12 @@ final class CostBenchmark {
   /** Work that runs once a minute falls into three of five such rounds, and so into the median. */
   private static final int IDLE_SECONDS = Math.max(1, SECONDS * 3 / 5);
 
-  private static final int WARM_UP_SECONDS = Math.max(1, SECONDS / 2);
+  /**
+   * The JVM compiles a method at its 200th call, which takes 100 s for work that runs twice a
+   * second.
+   */
+  private static final int WARM_UP_SECONDS = Math.max(1, SECONDS * 5 / 3);
+
   private static final int LAG_SECONDS = Math.max(1, SECONDS / 30);
   private static final int LOSS_SECONDS = Math.min(5, SECONDS);
 
