@@ -69,4 +69,15 @@ class HaproxySimulationTest {
         .filteredOn(line -> line.contains("a step of most clocks"))
         .hasSize(1);
   }
+
+  /** In this history, a follower proposes a new client while the leader converts the entries. */
+  @Test
+  @Tag("haproxy")
+  void proposalDuringTheConversionDoesNotExpireAtOnce() {
+    History.Result result =
+        History.runWithLateNtp(
+            79, new HaproxyProxies(/* activeActive= */ true), Duration.ofHours(1));
+
+    assertThat(result.failure()).isNull();
+  }
 }

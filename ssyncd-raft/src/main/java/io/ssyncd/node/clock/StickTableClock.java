@@ -42,6 +42,14 @@ public final class StickTableClock {
   private long leaderWallBehindMs;
   private long lastLogTimeMs;
 
+  /**
+   * Whether this leader is about to set the clock by a step, but has not converted the entries yet.
+   */
+  private boolean converting;
+
+  /** The monotonic time until which a conversion can hold proposals back. */
+  private long holdUntilMs = Long.MIN_VALUE;
+
   StickTableClock(HostClock host) {
     this.host = host;
   }
@@ -110,6 +118,8 @@ public final class StickTableClock {
     wallClocksDiffer.reset();
     long ms = aheadOfWallMs();
     boolean change = Math.abs(ms) < JUMP_MS || countNear(0) > countNear(ms) || hasOlderMember();
+    converting = false;
+    holdProposalsIf(change && Math.abs(ms) >= JUMP_MS);
     return change && Math.abs(ms) > SLACK_MS ? ms : 0;
   }
 
@@ -120,11 +130,45 @@ public final class StickTableClock {
   synchronized boolean differsFromMostWallClocks() {
     long ms = aheadOfWallMs();
     boolean differs = known && Math.abs(ms) >= JUMP_MS && 2 * countNear(0) > members.size();
-    return wallClocksDiffer.update(differs, host.steadyMillis() * 1_000_000);
+    boolean lasting = wallClocksDiffer.update(differs, host.steadyMillis() * 1_000_000);
+    holdProposalsIf(lasting);
+    return lasting;
   }
 
   synchronized void setBack(long ms) {
     aheadMs -= ms;
+    // The followers copy the clock only now.
+    holdProposalsIf(converting);
+    converting = false;
+  }
+
+  private void holdProposalsIf(boolean steps) {
+    if (steps) {
+      converting = true;
+      holdUntilMs = host.steadyMillis() + 2 * CONFIRMATION_MS;
+    }
+  }
+
+  /**
+   * Returns whether a member's proposals may have the times from before a conversion. They would
+   * expire too early or too late, so the leader has them sent again.
+   */
+  public synchronized boolean mayUseFormerClock(String member, boolean isSelf) {
+    return host.steadyMillis() < holdUntilMs
+        && (converting || (!isSelf && !Lists.any(members, each -> hasCopiedClock(each, member))));
+  }
+
+  private boolean hasCopiedClock(MemberInfo info, String member) {
+    MemberStatusMessage status = info.statusMessage();
+    ClockOffset wall = info.member().clock();
+    if (!info.member().name().equals(member) || status == null || wall == null) {
+      return false;
+    }
+    Long published = status.stickClockAheadMs();
+    // An older release follows the leader's wall clock.
+    return published == null
+        || (published != UNKNOWN
+            && Math.abs(wall.ahead().toMillis() + published - aheadOfWallMs()) < JUMP_MS);
   }
 
   /** Converts the next log entry's wall-clock time. The bounds cover a step not yet published. */

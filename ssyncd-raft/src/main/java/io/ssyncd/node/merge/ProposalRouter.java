@@ -7,6 +7,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -25,7 +26,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -45,7 +45,7 @@ public final class ProposalRouter implements ProposalChannel {
   private final SessionTable table;
   private final Cluster cluster;
   private final TableView localTimeState;
-  private final ToLongFunction<Kind> aheadMs;
+  private final LeaderClockOffset clock;
   private final LocalFeedRegistry feeds;
   private final ProposalQueue queue;
 
@@ -53,12 +53,12 @@ public final class ProposalRouter implements ProposalChannel {
   private final Map<CompletableFuture<Boolean>, String> inFlight = new ConcurrentHashMap<>();
 
   /**
-   * @param aheadMs converts this host's timestamps to those of the replicated state
+   * @param clock converts this host's timestamps to those of the replicated state
    */
   public ProposalRouter(
       MemberContext context,
       Cluster cluster,
-      ToLongFunction<Kind> aheadMs,
+      LeaderClockOffset clock,
       LocalFeedRegistry feeds,
       ProposalQueue queue) {
     this.self = context.name();
@@ -67,8 +67,8 @@ public final class ProposalRouter implements ProposalChannel {
     this.cluster = cluster;
     this.localTimeState =
         ClockAdjustedTableView.ofLastKnown(
-            context.runtime(), cluster.replica()::lastKnown, aheadMs);
-    this.aheadMs = aheadMs;
+            context.runtime(), cluster.replica()::lastKnown, clock::aheadMs);
+    this.clock = clock;
     this.feeds = feeds;
     this.queue = queue;
   }
@@ -137,9 +137,9 @@ public final class ProposalRouter implements ProposalChannel {
       return CompletableFuture.completedFuture(false);
     }
     List<SessionRecord> converted =
-        proposals.stream().map(each -> each.later(aheadMs.applyAsLong(each.key().kind()))).toList();
+        proposals.stream().map(each -> each.later(clock.aheadMs(each.key().kind()))).toList();
     CompletableFuture<Boolean> result =
-        (leader.equals(self) ? submit(converted) : raft.ask(leader, encode(converted)))
+        (leader.equals(self) ? submit(self, converted) : raft.ask(leader, encode(converted)))
             .thenCompose(
                 response ->
                     response.length < Long.BYTES
@@ -167,16 +167,18 @@ public final class ProposalRouter implements ProposalChannel {
   /** Handles {@link MemberRequest#PROPOSE_RECORDS}. */
   public CompletableFuture<byte[]> answer(String from, byte[] request) {
     try {
-      return submit(RecordForwardingCodec.decodeRequest(request));
+      return submit(from, RecordForwardingCodec.decodeRequest(request));
     } catch (MalformedEntryException e) {
       return CompletableFuture.failedFuture(e);
     }
   }
 
-  private CompletableFuture<byte[]> submit(List<SessionRecord> proposals) {
+  private CompletableFuture<byte[]> submit(String from, List<SessionRecord> proposals) {
     List<Kind> kinds = proposals.stream().map(each -> each.key().kind()).distinct().toList();
     List<LocalFeed> open = kinds.size() == 1 ? feeds.listOpenFeedsOfKinds(kinds) : List.of();
     if (open.isEmpty()
+        || (kinds.get(0).ignoresClockSteps()
+            && clock.stickTables.mayUseFormerClock(from, from.equals(self)))
         || !(open.get(0).clusterAwareEndpoint() instanceof ProposingEndpoint endpoint)) {
       return CompletableFuture.completedFuture(RETRY);
     }

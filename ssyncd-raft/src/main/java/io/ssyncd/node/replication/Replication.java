@@ -116,7 +116,7 @@ public final class Replication implements LocalFeedRegistry.FeedStartStopListene
             cluster.vipMonitor()::vipWatch);
     merge =
         new RecordMergeCoordinator(context, cluster, aheadMs, promotion::leaderFeedsOfCurrentTerm);
-    proposals = new ProposalRouter(context, cluster, aheadMs, feeds, promotion.proposalQueue());
+    proposals = new ProposalRouter(context, cluster, clockOffset, feeds, promotion.proposalQueue());
     endpointRequests = new EndpointRequestRouter(context, feeds);
     followerTraffic = new FollowerTrafficDetector(runtime);
     warnings.addAll(Section.FEEDS, feeds::warnings);
