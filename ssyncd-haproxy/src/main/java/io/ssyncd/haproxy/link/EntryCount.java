@@ -71,7 +71,7 @@ final class EntryCount {
   private final TableLayout layout;
   private final long readNumber;
 
-  /** The keys that HAProxy may free by itself, each with the time from which to look it up. */
+  /** Maps each key that HAProxy may have expired to the earliest time of its next lookup. */
   private final Map<OpaqueKey, Long> doubtful = new HashMap<>();
 
   /**
