@@ -2,344 +2,61 @@ package io.ssyncd.node.admin;
 
 import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.Endpoint;
-import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.PurgeReport;
 import io.ssyncd.node.RecordImport;
-import io.ssyncd.node.UnknownFarmException;
-import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.base.MemberRequest;
-import io.ssyncd.node.clock.ClockAdjustedTableView;
-import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.diff.TableDiff;
-import io.ssyncd.node.diff.TableDiffs;
-import io.ssyncd.node.feed.LeaderFeeds;
-import io.ssyncd.node.feed.LocalFeed;
-import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.node.history.Aliases;
-import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
-import io.ssyncd.node.members.WarningRegistry;
-import io.ssyncd.node.members.WarningRegistry.Section;
-import io.ssyncd.node.peer.ClusterAwareEndpoint;
-import io.ssyncd.node.replication.Replication;
-import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
-import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.SessionTable;
-import io.ssyncd.table.TableView;
-import java.io.IOException;
-import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
-import java.util.SortedSet;
-import java.util.TreeMap;
-import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/**
- * Runs operators' commands, and validates those that go into the Raft log. Thread-safe. {@code
- * SyncNode} documents the commands.
- */
-public final class OperatorCommands {
-  private static final Logger log = LoggerFactory.getLogger(OperatorCommands.class);
-  private final WriteCommandExecutor writes;
-  private final LocalClearCommandExecutor clears;
-  private final PurgeCoordinator purges;
-  private final ReplicatedStateBackupAndRestore snapshots;
-  private final TableDiffs diffs;
-  private final Histories histories;
-  private final MemberContext context;
-  private final Replication replication;
-  private final OperatorCommandExecutor executor;
-  private final LocalFeedRegistry feeds;
-  private final SessionTable table;
-  private final Cluster cluster;
-
-  /**
-   * @param onLastKnownWritten called on any thread after a full restore from the local replica
-   */
-  public OperatorCommands(
-      MemberContext context,
-      WarningRegistry warnings,
-      Cluster cluster,
-      Replication replication,
-      Runnable onLastKnownWritten) {
-    feeds = replication.feeds();
-    table = context.table();
-    Duration timeout = context.tuning().commandTimeout();
-    this.context = context;
-    this.cluster = cluster;
-    this.replication = replication;
-    executor = new OperatorCommandExecutor(context.runtime(), cluster.proposer(), table, timeout);
-    writes =
-        new WriteCommandExecutor(
-            context,
-            cluster,
-            replication.clockOffset()::aheadMs,
-            feeds,
-            replication.promotion()::leaderTerm,
-            onLastKnownWritten);
-    TableView localTimeTable =
-        new ClockAdjustedTableView(context.runtime(), table, replication.clockOffset()::aheadMs);
-    clears = new LocalClearCommandExecutor(context, cluster, feeds, localTimeTable);
-    purges = new PurgeCoordinator(context, cluster, feeds);
-    snapshots = new ReplicatedStateBackupAndRestore(context, cluster, replication.limits());
-    diffs =
-        new TableDiffs(
-            context.runtime(),
-            context.raft(),
-            table,
-            context.name(),
-            mark -> cluster.proposer().propose(mark, timeout));
-    histories = new Histories(context.raft(), new LocalProxyKeyAliases(feeds));
-    warnings.add(Section.COMMANDS, snapshots::unfinishedRestoreWarning);
-    warnings.add(Section.COMMANDS, clears::clearFailureWarning);
-  }
-
-  /** Registers the listeners that carry out clears and purges on this host. */
-  public void registerDeletions() {
-    table.onApplied(clears);
-    table.onApplied(purges);
-  }
-
-  /** A request that no service handles gets the response to an unknown comparison request. */
-  public void registerComparisons(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
-    table.onApplied(diffs.listener());
-    handlers.put(MemberRequest.COMPARE_REPLICAS, diffs);
-    handlers.put(
-        MemberRequest.CALL_SERVICE,
-        (from, request) ->
-            cluster.services().findHandler(request[0]).orElse(diffs).answer(from, request));
-  }
-
-  public void onCaughtUp() {
-    clears.forgetDeletedRecords();
-  }
-
-  public void onOpened(LocalFeed feed) {
-    clears.onOpened(feed);
-  }
-
-  public void tick() {
-    diffs.tick();
-  }
-
+/** The operators' commands, which {@code SyncNode} documents. Thread-safe. */
+public interface OperatorCommands {
   /** Operators share the writer with the automatic restore without a quorum. */
-  public WriteCommandExecutor writer() {
-    return writes;
-  }
+  WriteCommandExecutor writer();
 
-  public ReplicatedStateBackupAndRestore backups() {
-    return snapshots;
-  }
-
-  public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
-      throws LogUnavailableException, InterruptedException {
-    return purges.purge(filter, replication.clockOffset().stickTables.aheadMs(), dryRun);
-  }
-
-  public long lastCompletedPurgeIndex() {
-    return purges.lastCompletedPurgeIndex();
-  }
-
-  public TableDiff diff(String first, String second, int maxRecords)
-      throws LogUnavailableException, InterruptedException {
-    return diffs.compare(first, second, maxRecords);
-  }
-
-  public LogHistory history(Predicate<SessionKey> filter, List<SessionKey> held, int maxChanges)
-      throws LogUnavailableException, InterruptedException {
-    return histories.read(filter, held, maxChanges);
-  }
-
-  public Optional<Endpoint> overrideEndpoint(Kind kind) {
-    for (LocalFeed local : feeds.allFeeds()) {
-      if (kind.isOverride() && local.feed().kind() == kind) {
-        return Optional.ofNullable(local.clusterAwareEndpoint());
-      }
-    }
-    return Optional.empty();
-  }
-
-  public void commitLocalOverrides() throws InterruptedException {
-    for (LocalFeed local : feeds.allFeeds()) {
-      ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
-      if (endpoint != null && local.feed().kind().isOverride()) {
-        try {
-          boolean unused = endpoint.queuePendingChanges();
-        } catch (IOException e) {
-          log.info(
-              "Cannot poll {}, so a command may miss its latest changes: {}",
-              local.feed(),
-              e.toString());
-        }
-      }
-    }
-  }
-
-  public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
-      throws LogUnavailableException, InterruptedException {
-    commitLocalOverrides();
-    cluster.proposer().awaitReadBarrier();
-    SortedMap<Scope, Integer> counts = new TreeMap<>();
-    List<Mutation> deletes = new ArrayList<>();
-    for (Scope scope : table.counts().keySet()) {
-      if (scope.kind().isOverride()) {
-        for (SessionRecord record : table.records(scope)) {
-          if (filter.test(record)) {
-            deletes.add(new Mutation.Delete(record.key()));
-            counts.merge(scope, 1, Integer::sum);
-          }
-        }
-      }
-    }
-    if (!dryRun && !deletes.isEmpty()) {
-      PurgeCoordinator.commitDeletes(cluster.proposer(), List.of(deletes));
-      log.info("An operator has reset these overrides to the configured values: {}.", counts);
-    }
-    return counts;
-  }
+  ReplicatedStateBackupAndRestore backups();
 
   /**
    * Validates an operator's command and commits it to the Raft log; see {@code SyncNode.execute}.
    */
-  public CompletableFuture<Void> execute(Operation operation) {
-    return requireKnownFarm(operation).thenCompose(checked -> executor.execute(operation));
-  }
+  CompletableFuture<Void> execute(Operation operation);
 
   /**
    * Deletes records from the replicated state, and returns the number removed from each local
    * table; see {@code SyncNode.clear}.
    */
-  public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
-    if (!context.config().witness() && !cluster.replica().isCaughtUp()) {
-      return CompletableFuture.failedFuture(
-          new LogUnavailableException(
-              "This member has not caught up with the cluster since it started. Retry shortly."));
-    }
-    return execute(new Operation.Clear(kind, scope))
-        .thenCompose(applied -> clears.lastClearCommandResult());
-  }
+  CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope);
 
-  /**
-   * Returns a future that fails with {@link UnknownFarmException} if the operation names an unknown
-   * farm, so that a mistyped name is not committed silently. Start commands accept any name. A read
-   * barrier first rules out a stale local replica.
-   */
-  private CompletableFuture<Void> requireKnownFarm(Operation operation) {
-    Feed farm = farmNamedInOperation(operation);
-    if (farm == null || context.config().witness() || knownFarms().contains(farm)) {
-      return CompletableFuture.completedFuture(null);
-    }
-    return context
-        .raft()
-        .barrier()
-        .thenCompose(
-            index -> {
-              Collection<Feed> known = knownFarms();
-              return known.contains(farm)
-                  ? CompletableFuture.completedFuture(null)
-                  : CompletableFuture.failedFuture(unknownFarmError(farm, known));
-            });
-  }
+  PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
+      throws LogUnavailableException, InterruptedException;
 
-  private static @Nullable Feed farmNamedInOperation(Operation operation) {
-    if (operation instanceof Operation.StopFeed stop) {
-      return stop.feed().kind().isProxy() ? stop.feed() : null;
-    }
-    Scope scope = operation instanceof Operation.Clear clear ? clear.scope() : null;
-    return scope != null && scope.kind().isProxy() ? Feed.of(scope) : null;
-  }
+  long lastCompletedPurgeIndex();
 
-  private SortedSet<Feed> knownFarms() {
-    SortedSet<Feed> all = new TreeSet<>(feeds.configuredFeeds());
-    all.addAll(table.startedFeeds());
-    all.addAll(table.stoppedFeeds());
-    table.counts().keySet().stream()
-        .filter(scope -> scope.kind().isProxy())
-        .forEach(scope -> all.add(Feed.of(scope)));
-    all.removeIf(feed -> !feed.kind().isProxy());
-    return all;
-  }
+  TableDiff diff(String first, String second, int maxRecords)
+      throws LogUnavailableException, InterruptedException;
 
-  private static UnknownFarmException unknownFarmError(Feed farm, Collection<Feed> knownFarms) {
-    String names = knownFarms.stream().map(Feed::name).collect(Collectors.joining(", "));
-    return new UnknownFarmException(
-        "Farm "
-            + farm.name()
-            + " is unknown: it is not configured on this host, its replication was never started,"
-            + " and it has no sessions. Known farms: "
-            + (names.isEmpty() ? "none" : names));
-  }
+  LogHistory history(Predicate<SessionKey> filter, List<SessionKey> held, int maxChanges)
+      throws LogUnavailableException, InterruptedException;
 
   /**
    * Starts an import; the future fails unless this member is the leader. See {@code
    * SyncNode.beginImport}.
    */
-  public CompletableFuture<RecordImport> beginImportIfLeader(String name) {
-    CompletableFuture<RecordImport> opened = new CompletableFuture<>();
-    context
-        .loop()
-        .execute(
-            () -> {
-              LeaderFeeds leading = replication.promotion().leaderFeedsOfCurrentTerm();
-              if (leading == null) {
-                opened.completeExceptionally(
-                    new LogUnavailableException(explainWhyImportIsRefused()));
-              } else {
-                opened.complete(leading.beginRecordImport(name, context.table()));
-              }
-            });
-    return opened;
-  }
+  CompletableFuture<RecordImport> beginImportIfLeader(String name);
 
-  private String explainWhyImportIsRefused() {
-    String member = context.name();
-    String leader = context.raft().status().leader();
-    if (member.equals(leader)) {
-      return member + " was just elected and has not caught up yet. Retry shortly.";
-    }
-    return member
-        + " is not the leader. "
-        + (leader == null
-            ? "The cluster has no leader at the moment."
-            : "The leader is " + leader + ".");
-  }
+  Optional<Endpoint> overrideEndpoint(Kind kind);
 
-  /** Interrupts the running writes and comparisons. */
-  public void close() {
-    writes.close();
-    diffs.close();
-  }
+  void commitLocalOverrides() throws InterruptedException;
 
-  /**
-   * Lets the {@code history} command recognise one session under different keys. A key may name its
-   * Pound service by position in pound.cfg or by a stable ID. This class converts both forms to the
-   * one that this host's proxy uses.
-   */
-  private record LocalProxyKeyAliases(HostRecords hostRecords) implements Aliases {
-    @Override
-    public SessionKey key(SessionKey key) {
-      return hostRecords.here(key).orElse(key);
-    }
-
-    @Override
-    public SessionRecord record(SessionRecord record) {
-      return hostRecords.here(record).orElse(record);
-    }
-  }
+  SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
+      throws LogUnavailableException, InterruptedException;
 }

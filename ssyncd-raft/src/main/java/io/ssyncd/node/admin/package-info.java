@@ -1,7 +1,7 @@
 /**
- * The part of a member that runs operators' commands. Internal API. {@link OperatorCommands} owns
- * writes, clears, purges, snapshots, imports, comparisons and histories. It uses the cluster and
- * replication parts.
+ * The part of a member that runs operators' commands. Internal API. {@link OperatorCommands} is its
+ * interface. {@link OperatorCommandsPart} owns writes, clears, purges, snapshots, imports,
+ * comparisons and histories. It uses the cluster and replication parts.
  *
  * <p>A command runs on its caller's thread, except that writes run on {@code ssyncd-operator},
  * comparisons respond on {@code ssyncd-diff-NAME}, and imports start on the node thread.

@@ -45,7 +45,7 @@ final class FactCollector {
   private final ReplicatedLog raft;
   private final MaintenanceModeFlag maintenanceMode;
   private final Cluster cluster;
-  private final LeaderPromotion leader;
+  private final Replication replication;
   private final LocalFeedRegistry feeds;
   private final LocalReplicaRestorer restorer;
   private final TrackFileUpdater track;
@@ -92,7 +92,7 @@ final class FactCollector {
     this.maintenanceMode = context.maintenanceMode();
     this.cluster = cluster;
     this.settings = settings;
-    this.leader = replication.promotion();
+    this.replication = replication;
     this.feeds = replication.feeds();
     this.restorer = restorer;
     this.track = health.trackFile();
@@ -128,7 +128,7 @@ final class FactCollector {
 
   void refreshLocalFacts(boolean stopping) {
     LogStatus status = raft.status();
-    LeaderPromotion.Snapshot promotion = leader.snapshot();
+    LeaderPromotion.Snapshot promotion = replication.promotion();
     boolean leads = status.role() == Role.LEADER;
     if (ledAtLastRefresh && !leads) {
       pollAfterStepDown = cluster.vipMonitor().pollNow();
@@ -170,11 +170,11 @@ final class FactCollector {
 
   /** The proxies and the kernel get the settle time to report the records that they hold. */
   private boolean areInitialChangesCommitted(NodeState stage) {
-    boolean ingests = stage == NodeState.INGESTING && leader.leaderFeedsOfCurrentTerm() != null;
+    boolean ingests = stage == NodeState.INGESTING && replication.leaderFeeds() != null;
     if (!settling.update(ingests, runtime.nanoTime())) {
       initialChangesCommitted = null;
     } else if (initialChangesCommitted == null) {
-      initialChangesCommitted = leader.whenPendingChangesCommitted();
+      initialChangesCommitted = replication.whenPendingChangesCommitted();
     }
     return initialChangesCommitted != null && initialChangesCommitted.isDone();
   }

@@ -5,7 +5,7 @@ import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
-import io.ssyncd.node.replication.LeaderPromotion;
+import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import java.io.IOException;
@@ -32,15 +32,15 @@ final class HandoverPreparation {
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
   private final NodeLoop loop;
-  private final LeaderPromotion promotion;
+  private final Replication replication;
 
-  HandoverPreparation(MemberContext context, LocalFeedRegistry feeds, LeaderPromotion promotion) {
+  HandoverPreparation(MemberContext context, Replication replication) {
     this.runtime = context.runtime();
     this.self = context.name();
     this.raft = context.raft();
-    this.feeds = feeds;
+    this.feeds = replication.feeds();
     this.loop = context.loop();
-    this.promotion = promotion;
+    this.replication = replication;
   }
 
   /** Handles {@link MemberRequest#PREPARE_HANDOVER}. */
@@ -94,8 +94,8 @@ final class HandoverPreparation {
   }
 
   private CompletableFuture<Void> whenQueuedChangesCommitted() {
-    return CompletableFuture.completedFuture(promotion)
-        .thenComposeAsync(LeaderPromotion::whenPendingChangesCommitted, loop);
+    return CompletableFuture.completedFuture(replication)
+        .thenComposeAsync(Replication::whenPendingChangesCommitted, loop);
   }
 
   private CompletableFuture<Void> withTimeout(CompletableFuture<?> preparation) {

@@ -31,7 +31,7 @@ record PlannedHandovers(
     ReplicatedLog raft,
     ClusterServiceRegistry services,
     FactCollector collector,
-    Leadership leadership,
+    LeadershipPart leadership,
     HandoverPreparation preparation) {
 
   /**

@@ -1,7 +1,8 @@
 /**
- * The part of a member that assigns leadership and the VIP. Internal API. {@link Leadership} owns
- * the leadership policy, the lease, the handovers, and the restore of the local replica without a
- * quorum. It uses the cluster, replication, health and admin parts.
+ * The part of a member that assigns leadership and the VIP. Internal API. {@link Leadership} is its
+ * interface. {@link LeadershipPart} owns the leadership policy, the lease, the handovers, and the
+ * restore of the local replica without a quorum. It uses the cluster, replication, health and admin
+ * parts.
  *
  * <p>It runs on the node thread. {@code ssyncd-watch-NAME} runs the policy while that thread is
  * stalled, and each handover waits on a thread of its own.

@@ -5,16 +5,22 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.admin.OperatorCommands;
+import io.ssyncd.node.admin.OperatorCommandsPart;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.cluster.Cluster;
+import io.ssyncd.node.cluster.ClusterPart;
 import io.ssyncd.node.health.Health;
+import io.ssyncd.node.health.HealthPart;
 import io.ssyncd.node.leader.Leadership;
+import io.ssyncd.node.leader.LeadershipPart;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.replication.Replication;
+import io.ssyncd.node.replication.ReplicationPart;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.Reporting;
+import io.ssyncd.node.status.ReportingPart;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
 import io.ssyncd.table.SessionTable;
@@ -40,12 +46,12 @@ public final class NodeComponents {
 
   final MemberContext context;
   final NodeEventDispatcher dispatcher;
-  final Cluster cluster;
-  final Replication replication;
-  final Health health;
-  final OperatorCommands commands;
-  final Leadership leadership;
-  final Reporting reporting;
+  final ClusterPart cluster;
+  final ReplicationPart replication;
+  final HealthPart health;
+  final OperatorCommandsPart commands;
+  final LeadershipPart leadership;
+  final ReportingPart reporting;
 
   public NodeComponents(
       MemberContext context,
@@ -60,23 +66,23 @@ public final class NodeComponents {
     this.context = context;
     dispatcher = events;
     WarningRegistry warnings = new WarningRegistry(context.name());
-    cluster = new Cluster(context, warnings, services, host, onChange);
+    cluster = new ClusterPart(context, warnings, services, host, onChange);
     replication =
-        new Replication(
+        new ReplicationPart(
             context, warnings, cluster, endpoints, events, events::onPromotionStateChanged);
-    health = new Health(context, warnings, cluster, replication, host);
+    health = new HealthPart(context, warnings, cluster, replication, host);
     commands =
-        new OperatorCommands(
+        new OperatorCommandsPart(
             context,
             warnings,
             cluster,
             replication,
             () -> loop.execute(events::onRecordsRestoredWithoutQuorum));
     leadership =
-        new Leadership(
+        new LeadershipPart(
             context, warnings, cluster, replication, health, commands.writer(), onChange);
     reporting =
-        new Reporting(
+        new ReportingPart(
             context, warnings, cluster, replication, health, commands, leadership, extensions);
   }
 
@@ -149,11 +155,10 @@ public final class NodeComponents {
     replication.start(commands::onCaughtUp);
     NodeThreadWatchdog watchdog = new NodeThreadWatchdog(this);
     dispatcher.startTicking(watchdog);
-    cluster.startWatchingVip(replication::isActiveActive);
+    cluster.startPolling(replication.feeds()::isActiveActive);
     watchdog.start();
     health.startProbes();
     reporting.start();
-    cluster.startSavingFreshness();
   }
 
   /**
@@ -164,12 +169,9 @@ public final class NodeComponents {
       NodeConfig next, List<EndpointFactory> endpointFactories, Predicate<Feed> shouldReopen) {
     endpointFactories.forEach(EndpointFactory::prepareToOpen);
     reporting.reconfigure(next);
-    replication.reconfigureLimits(next);
     health.reconfigure(next);
     leadership.prepareToReopen(shouldReopen);
-    context
-        .loop()
-        .execute(() -> replication.reconfigureFeeds(next, endpointFactories, shouldReopen));
+    replication.reconfigure(next, endpointFactories, shouldReopen);
   }
 
   /**

@@ -122,7 +122,7 @@ public final class NodeEventDispatcher
     boolean urgent =
         now - lastEventNanos < RECENT_NANOS
             || parts.cluster.holdsVip()
-            || parts.replication.isActiveActive()
+            || parts.replication.feeds().isActiveActive()
             || parts.replication.hasTimedStandbySync();
     return urgent ? statusIntervalNanos / 2 : statusIntervalNanos;
   }
@@ -305,7 +305,7 @@ public final class NodeEventDispatcher
   }
 
   private boolean isSettled() {
-    NodeState state = parts.replication.state();
+    NodeState state = parts.replication.promotion().state();
     return (state == NodeState.FOLLOWER || state == NodeState.INGESTING)
         && parts.health.reportedReadiness().resourcesWithProblems().isEmpty();
   }

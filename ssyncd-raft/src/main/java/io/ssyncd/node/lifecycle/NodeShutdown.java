@@ -3,7 +3,7 @@ package io.ssyncd.node.lifecycle;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.MemberContext;
-import io.ssyncd.node.leader.Leadership;
+import io.ssyncd.node.leader.LeadershipPart;
 import io.ssyncd.node.policy.LeadershipPolicy;
 import io.ssyncd.node.runtime.NodeLoop;
 import java.time.Duration;
@@ -93,7 +93,7 @@ public final class NodeShutdown {
    * to any member.
    */
   private void handOverVip() {
-    Leadership leadership = parts.leadership;
+    LeadershipPart leadership = parts.leadership;
     NodeConfig.Promotion promotion = context.config().promotion();
     if (!promotion.drawsAddress()
         || !hadQuorum

@@ -1,8 +1,8 @@
 /**
  * Decides who should lead and what goes into keepalived's track file. Internal API. {@link
- * io.ssyncd.node.policy.LeadershipPolicy} holds all rules, and {@code leader.Leadership} carries
- * out its decisions. Nothing in this package uses a clock, a thread or I/O, so a simulation can run
- * it on a virtual clock.
+ * io.ssyncd.node.policy.LeadershipPolicy} holds all rules, and {@code leader.LeadershipPart}
+ * carries out its decisions. Nothing in this package uses a clock, a thread or I/O, so a simulation
+ * can run it on a virtual clock.
  *
  * <p>{@code FactCollector} gathers the facts. A leader that is removed or has a full disk also uses
  * the policy's order of successors.

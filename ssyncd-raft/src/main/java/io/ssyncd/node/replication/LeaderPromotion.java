@@ -140,7 +140,7 @@ public final class LeaderPromotion {
         new Backoff(context.tuning().sinkRetry(), context.tuning().sinkRetryMax());
   }
 
-  public Snapshot snapshot() {
+  Snapshot snapshot() {
     return snapshot;
   }
 
@@ -149,12 +149,12 @@ public final class LeaderPromotion {
    * term. It exists from the time that a new leader starts to restore its records until that
    * leadership ends (states WRITING, VERIFIED and INGESTING). Returns null at other times.
    */
-  public @Nullable LeaderFeeds leaderFeedsOfCurrentTerm() {
+  @Nullable LeaderFeeds leaderFeedsOfCurrentTerm() {
     return feeds;
   }
 
   /** The future completes when the changes queued in this term, if any, are committed. */
-  public CompletableFuture<Void> whenPendingChangesCommitted() {
+  CompletableFuture<Void> whenPendingChangesCommitted() {
     return feeds == null
         ? CompletableFuture.completedFuture(null)
         : feeds.whenPendingChangesCommitted();
@@ -505,7 +505,7 @@ public final class LeaderPromotion {
   }
 
   /** Returns the current leader term, or null if no promotion is active. */
-  public @Nullable LeaderTerm leaderTerm() {
+  @Nullable LeaderTerm leaderTerm() {
     return leaderTerm;
   }
 

@@ -100,7 +100,7 @@ final class MemberStatusPublisher {
     publish(
         new MemberStatusMessage(
             appliedIndex,
-            replication.state(),
+            replication.promotion().state(),
             cluster.holdsVip(),
             leadership.lastDecision().unreplicated(),
             startedMs,

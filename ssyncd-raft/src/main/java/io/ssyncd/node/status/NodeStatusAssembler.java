@@ -55,7 +55,7 @@ record NodeStatusAssembler(
 
   NodeStatus currentStatus() {
     LogStatus now = context.raft().status();
-    LeaderPromotion.Snapshot view = replication.promotion().snapshot();
+    LeaderPromotion.Snapshot view = replication.promotion();
     List<NodeStatus.MemberStatus> all =
         cluster.members().buildMemberStatuses(now, view.state(), health.reportedReadiness());
     DigestReport compared = cluster.digests().latestReport();
@@ -88,7 +88,7 @@ record NodeStatusAssembler(
   /** Returns the warnings of {@link #currentStatus} without the faults that others reported. */
   List<Warning> ownWarnings() {
     LogStatus now = context.raft().status();
-    LeaderPromotion.Snapshot view = replication.promotion().snapshot();
+    LeaderPromotion.Snapshot view = replication.promotion();
     return warnings(
         now,
         view,

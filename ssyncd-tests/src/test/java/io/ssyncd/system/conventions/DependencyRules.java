@@ -136,6 +136,7 @@ final class DependencyRules {
 
   private static final int MAX_FILES_PER_PACKAGE = 40;
   private static final int MAX_WIRED_COMPONENTS = 15;
+  private static final int MAX_PART_METHODS = 12;
 
   /**
    * The packages for compatibility with the C++ ssyncd and its control tool. They are isolated so
@@ -495,23 +496,36 @@ final class DependencyRules {
         && !type.isEnum();
   }
 
-  /** The rest of a member reaches a part only through its methods. */
+  /** Only the lifecycle classes may start, drive or stop a part. */
   @ArchTest
-  static final ArchRule partsKeepTheirComponentsPrivate =
+  static void partsUseEachOtherOnlyThroughSmallInterfaces(JavaClasses classes) {
+    for (Class<?> part :
+        List.of(
+            Cluster.class,
+            Replication.class,
+            Health.class,
+            OperatorCommands.class,
+            Leadership.class,
+            Reporting.class)) {
+      assertThat(part.getMethods()).as(part.getName()).hasSizeLessThanOrEqualTo(MAX_PART_METHODS);
+      classes()
+          .that()
+          .implement(part)
+          .should()
+          .onlyHaveDependentClassesThat()
+          .resideInAnyPackage(part.getPackageName(), "io.ssyncd.node.lifecycle")
+          .check(classes);
       fields()
           .that()
-          .areDeclaredInClassesThat(
-              belongToAnyOf(
-                  Cluster.class,
-                  Replication.class,
-                  Health.class,
-                  OperatorCommands.class,
-                  Leadership.class,
-                  Reporting.class))
+          .areDeclaredInClassesThat()
+          .implement(part)
           .and()
           .doNotHaveModifier(JavaModifier.SYNTHETIC)
           .should()
-          .bePrivate();
+          .bePrivate()
+          .check(classes);
+    }
+  }
 
   @ArchTest
   static final ArchRule internalNodePackagesAreNotUsedFromOutside =

@@ -1,0 +1,399 @@
+package io.ssyncd.node.replication;
+
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.Role;
+import io.ssyncd.log.collect.Lists;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.FollowedSinks;
+import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.base.MemberContext;
+import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.cluster.Cluster;
+import io.ssyncd.node.feed.EndpointRequestRouter;
+import io.ssyncd.node.feed.FollowerTrafficDetector;
+import io.ssyncd.node.feed.LeaderFeeds;
+import io.ssyncd.node.feed.LocalFeed;
+import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.feed.SinkState;
+import io.ssyncd.node.feed.StandbySyncScheduler;
+import io.ssyncd.node.ingest.RecordLimiter;
+import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.node.members.WarningRegistry;
+import io.ssyncd.node.members.WarningRegistry.Section;
+import io.ssyncd.node.merge.ProposalRouter;
+import io.ssyncd.node.merge.RecordMergeCoordinator;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Moves records between this host and the Raft log. Call its methods on the node thread, unless
+ * they say otherwise or only return a value.
+ */
+public final class ReplicationPart implements Replication, LocalFeedRegistry.FeedStartStopListener {
+  private static final Duration FEED_REOPEN_INTERVAL = Duration.ofSeconds(30);
+
+  private final RecordLimiter limits;
+  private final LocalFeedRegistry feeds;
+  private final LeaderClockOffset clockOffset;
+  private final LeaderPromotion promotion;
+  private final StandbySyncScheduler standbySync;
+  private final RecordMergeCoordinator merge;
+  private final ProposalRouter proposals;
+  private final EndpointRequestRouter endpointRequests;
+  private final FollowerTrafficDetector followerTraffic;
+  private final MemberContext context;
+  private final Cluster cluster;
+  private String lastLeader = "";
+  private NodeConfig.Materialise standbySyncConfig;
+
+  /**
+   * @param feedListener must pass its events on to this part
+   * @param onPromotionStateChanged called on the node thread
+   */
+  public ReplicationPart(
+      MemberContext context,
+      WarningRegistry warnings,
+      Cluster cluster,
+      List<EndpointFactory> endpoints,
+      LocalFeedRegistry.FeedStartStopListener feedListener,
+      Runnable onPromotionStateChanged) {
+    MemberRuntime runtime = context.runtime();
+    NodeConfig config = context.config();
+    this.context = context;
+    this.cluster = cluster;
+    standbySyncConfig = config.materialise();
+    limits = new RecordLimiter(config.limits(), context.tuning().maxRecordBytes(), context.table());
+    feeds =
+        new LocalFeedRegistry(
+            runtime,
+            config.witness() ? List.of() : config.feeds(),
+            cluster.replica()::lastKnown,
+            context.loop(),
+            context.tuning().writeTimeout(),
+            config.promotion().write(),
+            endpoints,
+            feedListener);
+    // A new clock offset changes the timestamps that the records must have on this host.
+    clockOffset = new LeaderClockOffset(runtime.hostClock(), this::compareAllRecordsAgain);
+    ToLongFunction<Kind> aheadMs = clockOffset::aheadMs;
+    context.table().setStickTableTime(clockOffset.stickTables::convertLogTime);
+    promotion =
+        new LeaderPromotion(
+            context,
+            cluster,
+            limits,
+            feeds,
+            clockOffset,
+            () -> {
+              rememberIfLeader();
+              onPromotionStateChanged.run();
+            });
+    standbySync =
+        new StandbySyncScheduler(
+            runtime,
+            config,
+            new ClockAdjustedTableView(runtime, context.table(), aheadMs),
+            feeds,
+            context.loop(),
+            cluster.replica()::isCaughtUp,
+            cluster.vipMonitor()::vipWatch);
+    merge =
+        new RecordMergeCoordinator(context, cluster, aheadMs, promotion::leaderFeedsOfCurrentTerm);
+    proposals = new ProposalRouter(context, cluster, clockOffset, feeds, promotion.proposalQueue());
+    endpointRequests = new EndpointRequestRouter(context, feeds);
+    followerTraffic = new FollowerTrafficDetector(runtime);
+    warnings.addAll(Section.FEEDS, feeds::warnings);
+    warnings.add(Section.FEED_LIMIT, feeds::tooManyFeedsWarning);
+    warnings.add(Section.STANDBY, followerTraffic::warning);
+    warnings.add(Section.STANDBY, standbySync::syncLagWarning);
+  }
+
+  @Override
+  public LocalFeedRegistry feeds() {
+    return feeds;
+  }
+
+  @Override
+  public LeaderPromotion.Snapshot promotion() {
+    return promotion.snapshot();
+  }
+
+  @Override
+  public @Nullable LeaderTerm leaderTerm() {
+    return promotion.leaderTerm();
+  }
+
+  @Override
+  public @Nullable LeaderFeeds leaderFeeds() {
+    return promotion.leaderFeedsOfCurrentTerm();
+  }
+
+  @Override
+  public CompletableFuture<Void> whenPendingChangesCommitted() {
+    return promotion.whenPendingChangesCommitted();
+  }
+
+  @Override
+  public RecordLimiter limits() {
+    return limits;
+  }
+
+  public boolean isLeader() {
+    return promotion.isLeader();
+  }
+
+  /**
+   * Returns whether a feed's writes wait for an interval or the CPU budget, so that only {@link
+   * #exchangeRecordsWithLeader} starts them. Call on the node thread.
+   */
+  public boolean hasTimedStandbySync() {
+    for (LocalFeed local : feeds.allFeeds()) {
+      Kind kind = local.feed().kind();
+      boolean immediate =
+          standbySyncConfig.pause(kind).isZero()
+              && standbySyncConfig.exemptFromCpuLimit().contains(kind);
+      if (!immediate && standbySyncConfig.keeps(local.feed())) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  @Override
+  public LeaderClockOffset clockOffset() {
+    return clockOffset;
+  }
+
+  @Override
+  public FollowedSinks standbySyncStatus() {
+    return standbySync.standbySyncStatus();
+  }
+
+  @Override
+  public List<NodeStatus.QueueStatus> forwardingQueues() {
+    return merge.queues();
+  }
+
+  /** Registers the listeners and request handlers. Call on any thread, before the log starts. */
+  public void register(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
+    context.table().onApplied(standbySync);
+    context.table().onApplied(merge);
+    context.table().onApplied(promotion.proposalQueue());
+    handlers.put(MemberRequest.PROPOSE_RECORDS, proposals::answer);
+    handlers.put(MemberRequest.CALL_ENDPOINT, endpointRequests::answer);
+    handlers.put(MemberRequest.FORWARD_RECORDS, merge::answer);
+  }
+
+  /** Opens the feeds and catches up with the log. Both this and the callback run on any thread. */
+  public void start(Runnable onCaughtUp) {
+    if (!context.config().witness()) {
+      context.loop().execute(feeds::reconcileEndpointsWithReplicationState);
+      cluster.replica().catchUp(onCaughtUp);
+      context.loop().scheduleRepeating(FEED_REOPEN_INTERVAL, feeds::retryFailedOpens);
+    }
+  }
+
+  /** Thread-safe. The new limits apply at once, and the node thread reopens the feeds. */
+  public void reconfigure(
+      NodeConfig next, List<EndpointFactory> endpoints, Predicate<Feed> shouldReopen) {
+    limits.reconfigure(next.limits());
+    context.loop().execute(() -> reconfigureFeeds(next, endpoints, shouldReopen));
+  }
+
+  private void reconfigureFeeds(
+      NodeConfig next, List<EndpointFactory> endpoints, Predicate<Feed> shouldReopen) {
+    standbySync.reconfigure(next.materialise());
+    standbySyncConfig = next.materialise();
+    if (!context.config().witness()) {
+      feeds.applyReloadedConfiguration(next.feeds(), endpoints, shouldReopen);
+    }
+  }
+
+  public void onRoleChanged(Role role, long term) {
+    // A daemon can be elected before its first refresh, and purges go by the cluster time.
+    updateClockOffsets();
+    promotion.onRoleChanged(role, term);
+  }
+
+  private void updateClockOffsets() {
+    clockOffset.updateClockOffsetEstimates(cluster.members().listMembers(), context.name());
+  }
+
+  public void advancePromotion(LogStatus now) {
+    if (clockOffset.stickTables.update(cluster.members().listMembers(), context.name())
+        && Lists.any(context.table().counts().keySet(), each -> each.kind().ignoresClockSteps())) {
+      compareAllRecordsAgain();
+    }
+    promotion.tick(now, cluster.mayHoldVip());
+  }
+
+  public void reconcileWithReplicatedState() {
+    promotion.continueOrRestartPromotion();
+    if (!context.config().witness()) {
+      feeds.reconcileEndpointsWithReplicationState();
+    }
+  }
+
+  /** Stops reading local changes. The future completes when the queued ones are committed. */
+  public CompletableFuture<Void> stopIngest() {
+    promotion.stopIngest();
+    return promotion.whenPendingChangesCommitted();
+  }
+
+  public void stopLeading() {
+    promotion.close();
+  }
+
+  /** The future completes when all feeds are closed. */
+  public CompletableFuture<Void> close() {
+    promotion.close();
+    return feeds.closeAll();
+  }
+
+  @Override
+  public void onOpened(LocalFeed feed) {
+    proposals.onOpened(feed);
+    merge.addForwarderIfSupported(feed);
+    endpointRequests.onOpened(feed);
+    LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
+    if (leading != null) {
+      leading.add(feed);
+      promotion.advancePromotion();
+    }
+  }
+
+  @Override
+  public void beforeEndpointCloses(LocalFeed feed) {
+    merge.discardForwarder(feed);
+    LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
+    if (leading != null) {
+      leading.remove(feed.feed());
+      promotion.advancePromotion();
+    }
+  }
+
+  /**
+   * Aborts the writes to the proxies and the kernel that a new role does not permit. Thread-safe.
+   */
+  public void fenceWrites(Role role, long term) {
+    promotion.abortWritesIfLeadershipEnded(role, term);
+    standbySync.cancelStandbySyncUnlessFollower(role);
+  }
+
+  /**
+   * Call after each change of the promotion state, because a periodic check could miss a very short
+   * term.
+   */
+  private void rememberIfLeader() {
+    if (promotion.isLeader()) {
+      lastLeader = context.name();
+    }
+  }
+
+  /** Resyncs once a record limit has room again, or the last-known replica has become obsolete. */
+  public void resyncIfNeeded() {
+    LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
+    if (leading != null) {
+      leading.resyncIfBackBelowRecordLimit(limits);
+    }
+    if (cluster.replica().releaseIfObsolete()) {
+      // The records that were written may have included uncommitted changes.
+      compareAllRecordsAgain();
+      feeds.reconcileEndpointsWithReplicationState();
+    }
+  }
+
+  private void compareAllRecordsAgain() {
+    standbySync.restored(context.table().appliedIndex());
+  }
+
+  /** Forwards this host's records to the leader, and writes the leader's records to this host. */
+  public void exchangeRecordsWithLeader(LogStatus now) {
+    merge.tick(feeds.allFeeds());
+    proposals.onLeaderObserved(now.leader());
+    standbySync.tick(now, promotion.snapshot().state());
+    // A leader assumes that its followers have the same standby sync settings.
+    context.raft().setAnnounceEveryCommit(standbySync.writesAnyFeedOnCommit());
+  }
+
+  /** Updates the clock offsets and the feeds from the members' latest status messages. */
+  public void refresh() {
+    updateClockOffsets();
+    boolean leads = promotion.isLeader();
+    followerTraffic.sampleTrafficAndUpdateWarning(leads, feeds.allFeeds());
+    clearObsoleteWriteFailureWarnings(context.raft().status().leader());
+    copyBackendStatesFromLeader();
+    propagateLeaderConfigDigests();
+  }
+
+  /**
+   * Clears the warnings about failed or partial writes to the proxies and the kernel once they are
+   * obsolete, for example because another member has become leader.
+   */
+  private void clearObsoleteWriteFailureWarnings(@Nullable String leader) {
+    boolean left = leader != null && !leader.equals(lastLeader) && !leader.equals(context.name());
+    lastLeader = leader == null ? lastLeader : leader;
+    for (LocalFeed local : feeds.allFeeds()) {
+      if (left) {
+        local.health().resetToIdleIfInState(SinkState.FAILED);
+        local.health().resetToIdleIfInState(SinkState.PARTIAL);
+      }
+      local.recheckHealth(context.table(), context.runtime().nanoTime());
+    }
+  }
+
+  /**
+   * Copies the leader's list of enabled and disabled backends, so that this member can apply the
+   * list when it becomes leader.
+   */
+  public void copyBackendStatesFromLeader() {
+    if (promotion.isLeader()) {
+      return;
+    }
+    SortedMap<String, Bytes> leaders =
+        cluster.members().backendStatesByFarm(context.raft().status().leader());
+    for (LocalFeed local : feeds.allFeeds()) {
+      Bytes backendStates = leaders.get(local.feed().name());
+      if (backendStates != null) {
+        local.invokeEndpoint(endpoint -> endpoint.learnMaintenance(backendStates));
+      }
+    }
+  }
+
+  /**
+   * Gives the code that accesses each local proxy the checksum of the leader's configuration of the
+   * same farm. The checksum matters when a session names a backend that this host lacks: if both
+   * configurations are equal, the leader lacks that backend too.
+   */
+  private void propagateLeaderConfigDigests() {
+    String leader = context.raft().status().leader();
+    for (ClusterMemberView.MemberInfo known : cluster.members().listMembers()) {
+      MemberStatusMessage statusMessage = known.statusMessage();
+      if (statusMessage != null && known.member().name().equals(leader)) {
+        Map<String, String> digests =
+            context.name().equals(leader) ? Map.of() : statusMessage.configurations();
+        for (LocalFeed local : feeds.allFeeds()) {
+          Optional<String> digest = Optional.ofNullable(digests.get(local.feed().name()));
+          local.invokeEndpoint(endpoint -> endpoint.setLeaderProxyConfigDigest(digest));
+        }
+      }
+    }
+  }
+}
