@@ -8,6 +8,7 @@ import java.lang.ref.Reference;
 import java.lang.ref.ReferenceQueue;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
+import java.util.OptionalInt;
 
 /**
  * Keeps a small heap close to its live size. Flags alone cannot do this: low free ratios make a
@@ -17,16 +18,6 @@ import java.time.Duration;
 final class SmallHeapTrimmer {
   private static final String MIN_FREE = "MinHeapFreeRatio";
   private static final String MAX_FREE = "MaxHeapFreeRatio";
-  private static final String FREE_PERCENT = "30";
-
-  /** With less room, G1 would start a marking cycle after every other collection. */
-  private static final String BUSY_FREE_PERCENT = "45";
-
-  /** More frequent collections mean that the member is busy. */
-  private static final Duration MIN_COLLECTION_INTERVAL = Duration.ofSeconds(8);
-
-  private static final long MAX_USED_BYTES = 32 << 20;
-  private static final long TOLERATED_GROWTH_BYTES = 4 << 20;
   private static final Duration TRIM_INTERVAL = Duration.ofSeconds(30);
 
   private final HotSpotDiagnosticMXBean jvm =
@@ -71,31 +62,33 @@ final class SmallHeapTrimmer {
 
   private void trimAfterCollections() throws InterruptedException {
     Runtime heap = Runtime.getRuntime();
-    long trimmedBytes = 0;
-    long nextTrimNanos = System.nanoTime();
+    Policy policy = new Policy();
     while (true) {
       long startNanos = System.nanoTime();
       awaitCollection();
-      boolean busy = System.nanoTime() - startNanos < MIN_COLLECTION_INTERVAL.toNanos();
       long size = heap.totalMemory();
-      trimmedBytes = Math.min(trimmedBytes, size);
-      // The order of the calls matters, because the JVM rejects a minimum above the maximum.
-      if (size - heap.freeMemory() > MAX_USED_BYTES) {
-        jvm.setVMOption(MAX_FREE, initialMaxFree.getValue());
-        jvm.setVMOption(MIN_FREE, initialMinFree.getValue());
+      policy.onCollection(
+          Duration.ofNanos(System.nanoTime() - startNanos), size, size - heap.freeMemory());
+      if (policy.freePercent().isEmpty()) {
+        setFreeRatios(initialMinFree.getValue(), initialMaxFree.getValue());
         continue;
       }
-      String freePercent = busy ? BUSY_FREE_PERCENT : FREE_PERCENT;
-      jvm.setVMOption(MIN_FREE, FREE_PERCENT);
-      jvm.setVMOption(MAX_FREE, freePercent);
-      jvm.setVMOption(MIN_FREE, freePercent);
-      if (size > trimmedBytes + TOLERATED_GROWTH_BYTES && System.nanoTime() - nextTrimNanos >= 0) {
+      String free = String.valueOf(policy.freePercent().getAsInt());
+      if (policy.isTrimDue()) {
+        // G1 counts old garbage as used, so a minimum could make this cycle enlarge the heap.
+        setFreeRatios("0", free);
         System.gc();
-        // A cycle leaves its garbage to later collections, so repeat while the heap shrinks.
-        trimmedBytes = heap.totalMemory() < size ? 0 : heap.totalMemory();
-        nextTrimNanos = System.nanoTime() + TRIM_INTERVAL.toNanos();
+        policy.onTrimmed(heap.totalMemory());
       }
+      setFreeRatios(free, free);
     }
+  }
+
+  /** The JVM rejects a minimum above the maximum, even between two calls. */
+  private void setFreeRatios(String min, String max) {
+    jvm.setVMOption(MIN_FREE, "0");
+    jvm.setVMOption(MAX_FREE, max);
+    jvm.setVMOption(MIN_FREE, min);
   }
 
   /** The timeout covers a reference that a collection promoted instead of clearing it. */
@@ -106,6 +99,67 @@ final class SmallHeapTrimmer {
       Reference<?> unused = cleared.remove(TRIM_INTERVAL.toMillis());
     } finally {
       Reference.reachabilityFence(reference);
+    }
+  }
+
+  /** Decides how much of the heap stays free, and when to start a marking cycle. */
+  static final class Policy {
+    private static final int IDLE_FREE_PERCENT = 30;
+
+    /** With less room, G1 would start a marking cycle after every other collection. */
+    private static final int BUSY_FREE_PERCENT = 45;
+
+    /**
+     * The young generation takes a fifth of the heap, and an idle member allocates less than 1 MB a
+     * second. Its collections are therefore at least a second apart for each 5 MB of heap.
+     */
+    private static final long HEAP_BYTES_PER_IDLE_SECOND = 5 << 20;
+
+    /** The few mixed collections after a marking cycle come quickly even on an idle member. */
+    private static final Duration MIN_BUSY_TIME = Duration.ofSeconds(10);
+
+    private static final long MAX_USED_BYTES = 32 << 20;
+    private static final long TOLERATED_GROWTH_BYTES = 4 << 20;
+
+    private Duration sinceTrim = TRIM_INTERVAL;
+    private Duration sinceIdle = MIN_BUSY_TIME;
+    private boolean busy;
+    private boolean small;
+    private long sizeBytes;
+
+    /** The size that trimming reaches at the current load, or 0 if that is not known yet. */
+    private long trimmedBytes;
+
+    void onCollection(Duration sincePrevious, long size, long usedBytes) {
+      boolean wasBusy = busy;
+      boolean idle =
+          sincePrevious.toSeconds()
+              >= Math.min(size / HEAP_BYTES_PER_IDLE_SECOND, TRIM_INTERVAL.toSeconds());
+      sinceIdle = idle ? Duration.ZERO : sinceIdle.plus(sincePrevious);
+      busy = sinceIdle.compareTo(MIN_BUSY_TIME) >= 0;
+      small = usedBytes <= MAX_USED_BYTES;
+      sizeBytes = size;
+      trimmedBytes = wasBusy && !busy ? 0 : Math.min(trimmedBytes, size);
+      sinceTrim = sinceTrim.plus(sincePrevious);
+    }
+
+    /** Returns empty for a large heap, which keeps G1's own ratios. */
+    OptionalInt freePercent() {
+      return small
+          ? OptionalInt.of(busy ? BUSY_FREE_PERCENT : IDLE_FREE_PERCENT)
+          : OptionalInt.empty();
+    }
+
+    boolean isTrimDue() {
+      return small
+          && sizeBytes > trimmedBytes + TOLERATED_GROWTH_BYTES
+          && sinceTrim.compareTo(TRIM_INTERVAL) >= 0;
+    }
+
+    void onTrimmed(long size) {
+      // A cycle leaves its garbage to later collections, so repeat while the heap shrinks.
+      trimmedBytes = size < sizeBytes ? 0 : size;
+      sinceTrim = Duration.ZERO;
     }
   }
 }
