@@ -121,14 +121,7 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
         problems.isEmpty()
             ? 0
             : afterReload ? FAILURES_TO_WARN : Math.min(FAILURES_TO_WARN, failures + 1);
-    List<Warning> next = failures < FAILURES_TO_WARN ? List.of() : List.of(toWarning(problems));
-    // The log omits the errors, because they can quote values from the file.
-    if (warnings.isEmpty() && !next.isEmpty()) {
-      log.warn("The daemon would not start again with {}. Run ssyncdctl status for details.", file);
-    } else if (!warnings.isEmpty() && next.isEmpty()) {
-      log.info("{} is valid again.", file);
-    }
-    warnings = next;
+    warnings = failures < FAILURES_TO_WARN ? List.of() : List.of(toWarning(problems));
   }
 
   private List<String> findProblems(Path path, boolean validate) throws SettingsException {

@@ -94,11 +94,7 @@ final class FilePermissionMonitor implements StatusPart {
   }
 
   private void rescanPermissions() {
-    List<Warning> before = latestWarnings;
     latestWarnings = findFilesWritableByOthers();
-    latestWarnings.stream()
-        .filter(now -> !before.contains(now))
-        .forEach(now -> log.warn("{}", now.text()));
     lastScanNanos = System.nanoTime();
     scanRunning.set(false);
   }

@@ -13,9 +13,11 @@ import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
 import java.net.InetAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Supplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -91,6 +93,25 @@ class SharedFaultsTest {
     time.assertHoldsFor(SETTLE_TIME, () -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.log.transfers()).isEmpty();
     assertThat(cluster.node("a").checkLeadershipTransfer("b").verdict()).isEqualTo(Verdict.PROCEED);
+  }
+
+  @Test
+  void memberWithOnlyANoticeSamplesAtTheIdleRate() {
+    AtomicInteger samples = new AtomicInteger();
+    List<Warning> shown = new CopyOnWriteArrayList<>();
+    show(
+        "b",
+        () -> {
+          samples.incrementAndGet();
+          return shown;
+        });
+    time.runFor(Duration.ofMinutes(1));
+    int withoutNotice = samples.getAndSet(0);
+
+    shown.add(ClusterWarning.TWO_NODES.createWarning("Two voters."));
+    time.runFor(Duration.ofMinutes(1));
+
+    assertThat(samples).hasValueBetween(1, withoutNotice + 1);
   }
 
   @Test

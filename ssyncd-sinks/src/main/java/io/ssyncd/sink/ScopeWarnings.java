@@ -9,20 +9,16 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BiPredicate;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Tracks the warnings that arise while replicated records are written to xt_recent tables or
  * nftables maps. A warning stays until a later write of the same table or map no longer raises it,
- * or until its cause is gone. A warning is logged when it is new or its text changes. Only one
- * thread may write, but any thread may call {@link #all}.
+ * or until its cause is gone. Only one thread may write, but any thread may call {@link #all}.
  *
  * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
 @Deprecated(since = "1.2.0")
 public final class ScopeWarnings {
-  private static final Logger log = LoggerFactory.getLogger(ScopeWarnings.class);
 
   private final Kind kind;
   private final SortedMap<WarningKey, Warning> warnings = new ConcurrentSkipListMap<>();
@@ -54,12 +50,7 @@ public final class ScopeWarnings {
    * @param table the affected table or map, or empty if all are affected
    */
   public void warn(String code, String table, String text) {
-    WarningKey about = new WarningKey(code, table);
-    Warning warning = new Warning(code, text);
-    if (!warning.equals(warnings.get(about))) {
-      log.warn(text);
-    }
-    found.put(about, warning);
+    found.put(new WarningKey(code, table), new Warning(code, text));
   }
 
   /**

@@ -111,11 +111,7 @@ final class LegacyControlSocket implements AutoCloseable {
         log.info("Listening for the legacy (C++) ssyncdctl on {}.", path);
       }
     } catch (IOException e) {
-      String reason = ErrorText.describe(e);
-      if (!reason.equals(problem)) {
-        problem = reason;
-        log.warn("Cannot create the legacy control socket, and will retry: {}", reason);
-      }
+      problem = ErrorText.describe(e);
     } catch (RuntimeException e) {
       log.error("Checking the legacy control socket failed because of an internal error.", e);
     }

@@ -157,11 +157,15 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       return Duration.ZERO;
     } catch (MalformedMessageException e) {
       malformed.incrementAndGet();
-      onFailure(
+      Warning warning =
           HaproxyWarning.HAPROXY_MALFORMED.createWarning(
               "ssyncd closed the connection to HAProxy at %s, because %s. The replicated entries are kept."
-                  .formatted(config.peerText(), e.getMessage())),
-          Duration.ZERO);
+                  .formatted(config.peerText(), e.getMessage()));
+      // The next connection usually ends this warning before it is sampled.
+      if (!warning.equals(problem)) {
+        log.warn(warning.text());
+      }
+      onFailure(warning, Duration.ZERO);
     } catch (PeerSocket.RefusedException e) {
       onFailure(unreachable(e.getMessage()), Duration.ZERO);
     } catch (IOException e) {
@@ -197,7 +201,6 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private void onIdle(PeerConnection current) {
     if (current.session.isReady()) {
       if (problem != null) {
-        log.info("HAProxy at {} is reachable again.", config.peerText());
         update(current, null);
       }
       listener().onIdle(current.session.tables);
@@ -218,9 +221,6 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     dictionary = new ServerDictionary();
     onDisconnected();
     boolean report = problem != null || runtime.nanoTime() - lostNanos >= grace.toNanos();
-    if (report && !warning.equals(problem)) {
-      log.warn(warning.text());
-    }
     update(null, report ? warning : null);
   }
 

@@ -367,14 +367,10 @@ public final class AdminClient {
       return true;
     } catch (IOException e) {
       if (failing.update(true, runtime.nanoTime())) {
-        String text =
+        problem =
             ("ssyncd cannot use HAProxy's admin socket %s (%s). Servers are not compared. If"
                     + " haproxy.cfg has the hold, each reload delays clients until its time limit.")
                 .formatted(HaproxyConfig.describe(address), e.getMessage());
-        if (!text.equals(problem)) {
-          log.warn("{}", text);
-        }
-        problem = text;
         servers = null;
       }
       return false;

@@ -197,9 +197,7 @@ final class LocalClearCommandExecutor implements TableListener {
             + FailureCause.messageOf(cause)
             + "). Repeat the command.";
     failures.put(localFeed.feed(), RecordWarning.CLEAR_FAILED.createWarning(text));
-    if (cause instanceof IOException) {
-      log.warn(text);
-    } else {
+    if (!(cause instanceof IOException)) {
       log.error(text, cause);
     }
   }

@@ -204,8 +204,8 @@ public final class DataDirectory implements AutoCloseable {
     return missingDirectoryWarning;
   }
 
-  /** Updates and returns {@link #removedOrReplacedWarning}. May block on disk I/O. */
-  public @Nullable Warning checkIfRemovedOrReplaced() {
+  /** Updates {@link #removedOrReplacedWarning}. May block on disk I/O. */
+  public void checkIfRemovedOrReplaced() {
     if (Objects.equals(fileKey(directory.resolve("lock")), lockKey)) {
       missingDirectoryWarning = null;
     } else {
@@ -216,7 +216,6 @@ public final class DataDirectory implements AutoCloseable {
                   + " was removed or replaced, so this member's changes are no longer saved to"
                   + " disk. Restart this member while a majority of the other members is in sync.");
     }
-    return missingDirectoryWarning;
   }
 
   /**

@@ -3,7 +3,6 @@ package io.ssyncd.node.cluster;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.LocalReplica;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.Proposer;
@@ -16,13 +15,10 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.node.warning.HostWarning;
-import io.ssyncd.node.warning.VipWarning;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
-import org.slf4j.event.Level;
 
 /**
  * Wires and drives the components behind {@link Cluster}. Thread-safe, unless a method says
@@ -37,7 +33,6 @@ public final class ClusterPart implements Cluster {
   private final ReplicaConsistencyChecker digests;
   private final LocalReplica replica;
   private final MemberContext context;
-  private final WarningRegistry warnings;
 
   /**
    * @param onVipMoved may be called on any thread
@@ -55,16 +50,9 @@ public final class ClusterPart implements Cluster {
     Set<Integer> serviceCodes = services.servicesByCode().keySet();
     this.services = services;
     this.context = context;
-    this.warnings = warnings;
     replica = new LocalReplica(context, serviceCodes);
     vipMonitor =
-        new LocalVipMonitor(
-            runtime,
-            config,
-            host,
-            context.threads().vipPoller(),
-            onVipMoved,
-            warning -> warnings.logChange(VipWarning.NOTIFY_FIFO, Level.WARN, warning));
+        new LocalVipMonitor(runtime, config, host, context.threads().vipPoller(), onVipMoved);
     members =
         new ClusterMemberView(
             runtime,
@@ -142,8 +130,7 @@ public final class ClusterPart implements Cluster {
   }
 
   private void saveFreshness() {
-    Warning gone = context.directory().checkIfRemovedOrReplaced();
-    warnings.logChange(HostWarning.DATA_DIRECTORY_GONE, Level.ERROR, gone);
+    context.directory().checkIfRemovedOrReplaced();
     replica.freshness().saveLastUpToDateTimeIfDue();
   }
 

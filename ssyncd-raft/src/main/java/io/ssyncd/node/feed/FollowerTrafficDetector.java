@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,20 +16,23 @@ import org.jspecify.annotations.Nullable;
  * forwarded to the leader.
  *
  * <p>Session events alone do not prove client traffic. Pound also sends them when ssyncd lists or
- * writes sessions, and when it expires sessions every 60 s. Traffic is therefore reported only
- * after {@value #WINDOWS} consecutive sampling periods that had events but no write.
+ * writes sessions, and when it expires sessions every 60 s. The warning therefore needs a delay of
+ * several sampling periods that had events but no write.
  *
- * <p>Confined to the node thread, except for {@link #warning}.
+ * <p>Confined to the node thread, except for {@link #traffic}.
  */
 public final class FollowerTrafficDetector {
   private static final Duration WINDOW = Duration.ofSeconds(10);
-  private static final int WINDOWS = 3;
+  public static final Duration WARNING_DELAY = WINDOW.multipliedBy(3);
 
   private final MemberRuntime runtime;
   private final Duration window;
   private final Map<Feed, TrafficSample> samples = new HashMap<>();
   private long lastSampleNanos;
-  private volatile @Nullable Warning warning;
+  private volatile Map<Proxy, Duration> traffic = Map.of();
+
+  /** A farm or record kind, and whether its sessions are forwarded to the leader. */
+  public record Proxy(String name, boolean forwarded) {}
 
   private record TrafficSample(long eventCount, int consecutiveWindowsWithTraffic) {}
 
@@ -44,18 +46,19 @@ public final class FollowerTrafficDetector {
     this.lastSampleNanos = runtime.nanoTime();
   }
 
-  public @Nullable Warning warning() {
-    return warning;
+  /** Returns how long clients have been using each proxy, in whole sampling periods. */
+  public Map<Proxy, Duration> traffic() {
+    return traffic;
   }
 
   /**
-   * Samples the number of session events from each local proxy, and updates the warning that
-   * clients are using a follower. Call at least once per sampling window.
+   * Samples the number of session events from each local proxy. Call at least once per sampling
+   * window.
    */
-  public void sampleTrafficAndUpdateWarning(boolean isLeader, List<LocalFeed> feeds) {
+  public void sampleTraffic(boolean isLeader, List<LocalFeed> feeds) {
     if (isLeader) {
       samples.clear();
-      warning = null;
+      traffic = Map.of();
       return;
     }
     long now = runtime.nanoTime();
@@ -63,28 +66,37 @@ public final class FollowerTrafficDetector {
       return;
     }
     lastSampleNanos = now;
-    TreeSet<String> merged = new TreeSet<>();
-    TreeSet<String> lost = new TreeSet<>();
+    Map<Proxy, Duration> found = new HashMap<>();
     for (LocalFeed local : feeds) {
       Kind kind = local.feed().kind();
-      TrafficSample its = kind.isHeldByProcess() ? takeSample(local) : null;
-      if (its != null && its.consecutiveWindowsWithTraffic() >= WINDOWS) {
-        (local.changeForwardingSwitch().isForwarding() ? merged : lost)
-            .add(kind.isProxy() ? local.feed().name() : kind.word());
+      if (kind.isHeldByProcess()) {
+        String name = kind.isProxy() ? local.feed().name() : kind.word();
+        found.put(
+            new Proxy(name, local.changeForwardingSwitch().isForwarding()),
+            WINDOW.multipliedBy(takeSample(local).consecutiveWindowsWithTraffic()));
       }
     }
-    warning =
-        merged.isEmpty() && lost.isEmpty()
-            ? null
-            : PoundWarning.FOLLOWER_TRAFFIC.createWarning(
-                "Clients are using this member's proxy, but another member is the leader."
-                    + describeReplicationStatusOfFarms(merged, "are being forwarded to the leader")
-                    + describeReplicationStatusOfFarms(lost, "are not being replicated")
-                    + " Check which host holds the VIP.");
+    traffic = found;
+  }
+
+  public static @Nullable Warning warningFor(List<Proxy> used) {
+    return used.isEmpty()
+        ? null
+        : PoundWarning.FOLLOWER_TRAFFIC.createWarning(
+            "Clients are using this member's proxy, but another member is the leader."
+                + describeReplicationStatusOfFarms(used, true, "are being forwarded to the leader")
+                + describeReplicationStatusOfFarms(used, false, "are not being replicated")
+                + " Check which host holds the VIP.");
   }
 
   private static String describeReplicationStatusOfFarms(
-      TreeSet<String> farms, String replicationStatus) {
+      List<Proxy> used, boolean forwarded, String replicationStatus) {
+    List<String> farms =
+        used.stream()
+            .filter(each -> each.forwarded == forwarded)
+            .map(Proxy::name)
+            .sorted()
+            .toList();
     return farms.isEmpty()
         ? ""
         : " The sessions of " + String.join(", ", farms) + " " + replicationStatus + ".";

@@ -57,9 +57,6 @@ public final class SinkWriteHealthTracker {
   /** The error of the last failed or aborted write; null if a write has completed since. */
   private @Nullable String lastError;
 
-  /** The refusal reasons that were last logged; empty after a write without refusals. */
-  private Set<String> loggedReasons = Set.of();
-
   private long writes;
   private long failures;
 
@@ -86,9 +83,6 @@ public final class SinkWriteHealthTracker {
   }
 
   private void transitionTo(SinkState next) {
-    if (next == SinkState.VERIFIED) {
-      loggedReasons = Set.of();
-    }
     if (next != state) {
       state = next;
       since = runtime.now();
@@ -133,48 +127,20 @@ public final class SinkWriteHealthTracker {
     reloadGrace.onProblemEnded();
     writes++;
     boolean complete = !Lists.any(reports, report -> !report.complete());
+    boolean wasPartial = state == SinkState.PARTIAL;
     transitionUnlessPromotionIsWriting(
         complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
-    logUnrestoredRecordsIfReasonsChanged();
-  }
-
-  /**
-   * Logs a warning about records that could not be restored, but only when the set of reasons
-   * changes, because a standby repeats its writes continuously.
-   */
-  private void logUnrestoredRecordsIfReasonsChanged() {
-    Set<String> reasons = new TreeSet<>();
-    for (ScopeReport report : reports) {
-      report
-          .reasons()
-          .forEach(
-              (reason, count) -> {
-                if (count > 0 && reason != Reason.EXPIRED) {
-                  reasons.add(reason.word());
-                }
-              });
-      if (report.mismatched() > 0) {
-        reasons.add("mismatched");
-      }
-    }
-    if (!reasons.isEmpty() && !reasons.equals(loggedReasons)) {
-      // HAProxy is written at every commit, and each write can have other refusals.
-      if (feed.kind().isWrittenOnCommit() && frequentRefusals.toSay(runtime.nanoTime()) == 0) {
-        return;
-      }
-      long count = countUnrestoredRecords();
+    // The warning lacks the reasons, and the next write can end it before it is sampled.
+    if (!complete && !wasPartial && frequentRefusals.toSay(runtime.nanoTime()) > 0) {
+      Set<String> reasons = new TreeSet<>(countMissingRecordsByReason().keySet());
+      reports.forEach(report -> report.reasons().keySet().forEach(why -> reasons.add(why.word())));
+      reasons.remove(Reason.EXPIRED.word());
       log.warn(
-          "{}: {} {} could not be restored on this host ({}){}",
+          "{}: {} records could not be restored on this host ({}).",
           WarningSubjectNames.subjectForFeed(feed),
-          count,
-          count == 1 ? "record" : "records",
-          String.join(", ", reasons),
-          feed.equals(Feed.CUSTOM)
-              ? "."
-              : ", so clients may reach other backends. Run ssyncdctl write all --dry-run for"
-                  + " details.");
+          countUnrestoredRecords(),
+          String.join(", ", reasons));
     }
-    loggedReasons = reasons;
   }
 
   /**

@@ -26,8 +26,10 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
@@ -435,21 +437,27 @@ public final class StandbySyncScheduler implements TableListener {
         feedSyncs.values().stream().map(StandbySyncTracker::standbySyncStatus).toList());
   }
 
-  private static Optional<String> explainWhySyncIsBehind(StandbySyncTracker feed, long nowNanos) {
+  /** Returns how long each feed has been waiting for its initial sync. Thread-safe. */
+  public Map<Feed, Duration> initialSyncWaits() {
+    Map<Feed, Duration> waits = new HashMap<>();
+    feedSyncs.forEach((feed, sync) -> waits.put(feed, sync.initialSyncWait(runtime.nanoTime())));
+    return waits;
+  }
+
+  private static Optional<String> explainWhySyncIsBehind(StandbySyncTracker feed, List<Feed> slow) {
     String paused = feed.standbySyncStatus().paused();
-    return paused == null && feed.isInitialSyncOverdue(nowNanos)
+    return paused == null && slow.contains(feed.feed())
         ? Optional.of("the initial sync is still in progress")
         : Optional.ofNullable(paused);
   }
 
   /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
-  public @Nullable Warning syncLagWarning() {
-    long now = runtime.nanoTime();
+  public @Nullable Warning syncLagWarning(List<Feed> slow) {
     List<String> paused =
         Lists.map(
             feedSyncs.values(),
             each ->
-                explainWhySyncIsBehind(each, now)
+                explainWhySyncIsBehind(each, slow)
                     .map(why -> each.feed() + ": " + why)
                     .orElse(null));
     return paused.isEmpty()

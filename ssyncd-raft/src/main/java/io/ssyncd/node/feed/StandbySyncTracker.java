@@ -1,7 +1,6 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.concurrent.Backoff;
-import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
@@ -13,6 +12,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -26,8 +26,6 @@ import org.jspecify.annotations.Nullable;
  * status. All other methods run on the node thread.
  */
 final class StandbySyncTracker {
-  /** A warning is raised if the initial standby sync takes longer than this. */
-  static final Duration INITIAL_SYNC_WARNING_DELAY = Duration.ofSeconds(10);
 
   /**
    * The maximum number of changed tables or maps that are tracked individually. If more have
@@ -58,10 +56,10 @@ final class StandbySyncTracker {
   private long writtenChangeCount;
 
   /**
-   * Runs while a write of all records is necessary. Such a write is necessary at startup, and after
-   * the proxy or the kernel has lost its records.
+   * When a write of all records became necessary, or null. Such a write is necessary at startup,
+   * and after the proxy or the kernel has lost its records.
    */
-  private final GracePeriod initialSync = new GracePeriod(INITIAL_SYNC_WARNING_DELAY);
+  private @Nullable Long unsyncedSinceNanos;
 
   /** Whether the sink has requested a write since the last one started. */
   private boolean writeRequested;
@@ -97,7 +95,7 @@ final class StandbySyncTracker {
    */
   StandbySyncTracker(MemberRuntime runtime, LocalFeed local, Backoff retry) {
     this.runtime = runtime;
-    initialSync.restart(runtime.nanoTime());
+    this.unsyncedSinceNanos = runtime.nanoTime();
     this.lastWriteEndNanos = runtime.nanoTime();
     this.lastFullSyncNanos = runtime.nanoTime();
     this.local = local;
@@ -130,7 +128,7 @@ final class StandbySyncTracker {
       // Count at least one change as unwritten, so that the status shows a lag until the lost
       // records have been written to the proxy or the kernel again.
       changeCount += changeCount == writtenChangeCount ? 1 : 0;
-      initialSync.update(/* holds= */ true, nowNanos);
+      unsyncedSinceNanos = Objects.requireNonNullElse(unsyncedSinceNanos, nowNanos);
       markScopesDirty(scopes);
     }
   }
@@ -269,7 +267,7 @@ final class StandbySyncTracker {
           local.health().describeRecordsThatFailedToRestore() == null
               ? changeCountAtWriteStart
               : writtenChangeCount;
-      initialSync.reset();
+      unsyncedSinceNanos = null;
       countWrite(reports);
       retry.reset();
     }
@@ -295,11 +293,11 @@ final class StandbySyncTracker {
   }
 
   /**
-   * Returns whether the proxy or the kernel has been waiting too long for a write of all records,
-   * as is needed at startup and after its records were lost.
+   * Returns how long the proxy or the kernel has been waiting for a write of all records, as is
+   * needed at startup and after its records were lost.
    */
-  synchronized boolean isInitialSyncOverdue(long nowNanos) {
-    return initialSync.hasExpired(nowNanos);
+  synchronized Duration initialSyncWait(long nowNanos) {
+    return Duration.ofNanos(unsyncedSinceNanos == null ? 0 : nowNanos - unsyncedSinceNanos);
   }
 
   /** Sets the reason why standby sync is paused, or null if it is running. */

@@ -34,7 +34,6 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Predicate;
@@ -175,6 +174,7 @@ public final class LeadershipPart implements Leadership {
 
   public void onShutdown() {
     stopping = true;
+    warnings.onShutdown();
   }
 
   public void stopHandovers() {
@@ -231,9 +231,6 @@ public final class LeadershipPart implements Leadership {
     collector.refreshLocalFacts(stopping);
     Facts facts = decideAndAct(false);
     currentWarnings = findWarnings(facts, last);
-    Optional<Warning> deaf =
-        currentWarnings.stream().filter(PoundWarning.DEAF_LEADS::matches).findAny();
-    warnings.logChange(PoundWarning.DEAF_LEADS, Level.WARN, deaf.orElse(null));
   }
 
   /** Decides and acts on behalf of the node thread, which is stalled. */
@@ -341,15 +338,11 @@ public final class LeadershipPart implements Leadership {
 
   private void updateServedAloneWarning(Facts facts, Decision decision) {
     if (!decision.state().hasUnreplicatedSessions()) {
-      if (servedAloneWarning != null) {
-        if (facts.local().changesCommitted()) {
-          log.info("The sessions that this member created without a quorum are now replicated.");
-        } else {
-          log.warn(
-              "This member no longer waits to lead, because {}. It forwards the sessions that it"
-                  + " created without a quorum, if it still can.",
-              facts.vip().absent() ? "the VIP has left" : "its promotion has missed the deadline");
-        }
+      if (servedAloneWarning != null && !facts.local().changesCommitted()) {
+        log.warn(
+            "This member no longer waits to lead, because {}. It forwards the sessions that it"
+                + " created without a quorum, if it still can.",
+            facts.vip().absent() ? "the VIP has left" : "its promotion has missed the deadline");
       }
       servedAloneWarning = null;
     } else if (facts.raft().leads() && facts.raft().quorum() && servedAloneWarning != null) {
@@ -363,11 +356,6 @@ public final class LeadershipPart implements Leadership {
               "This member served clients without a quorum. It is requesting leadership to"
                   + " replicate the sessions from that time.");
     } else if (!facts.raft().quorum() && decision.state().hasServedWithoutQuorum()) {
-      if (servedAloneWarning == null) {
-        log.warn(
-            "This member is serving clients without a quorum. New sessions are not replicated until"
-                + " the quorum returns.");
-      }
       servedAloneWarning =
           ClusterWarning.SERVED_ALONE.createWarning(
               "This member is serving clients without a quorum. New sessions will be replicated"

@@ -231,11 +231,6 @@ public final class ReplicaConsistencyChecker {
       diskThread.execute(() -> storeOutvoted(now));
       onOutvotedChanged.accept(now);
       outvoted = now;
-      if (now) {
-        log.error("{}", describeOutvoted());
-      } else {
-        log.info("The state of {} agrees with the majority's again.", self);
-      }
     }
   }
 
@@ -292,18 +287,6 @@ public final class ReplicaConsistencyChecker {
                 .noneMatch(member -> member.result() == DigestReport.Result.BEHIND);
     if (now.differs() || settled) {
       latestReport = now;
-    }
-    if (now.differs() && !before.differs()) {
-      log.error(
-          "The replicated state differs between members at log index {}: {}. {} to list the"
-              + " records.",
-          now.index(),
-          DigestComparison.describeDigestMismatch(now),
-          audience.choose("Run ssyncdctl diff", "Call node().diff(...)"));
-    } else if (before.differs() && !latestReport.differs()) {
-      log.info(
-          "The replicated state is identical on the compared members at log index {}.",
-          now.index());
     }
     return latestReport;
   }

@@ -2,11 +2,12 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
+import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.WarningSubjectNames;
-import io.ssyncd.node.warning.WarningType;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -15,21 +16,20 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.slf4j.event.Level;
 
 /**
  * Collects, delays and logs this member's warnings.
  *
  * <p>A warning is raised while its source returns it, and is cleared when the source no longer
  * does. This member's status shows it at once. The other members learn of a fault only after {@link
- * #MIN_SAMPLES} samples, through the {@link FaultReport}. Sampling has its own thread, because some
+ * #MIN_SAMPLES} samples, through the {@link FaultReport}. The same samples feed the {@link
+ * WarningLog}, so a source does not log its warnings. Sampling has its own thread, because some
  * warnings come from plug-ins or read the disk, and a stalled node thread would move the VIP.
  */
 public final class WarningRegistry {
@@ -44,6 +44,9 @@ public final class WarningRegistry {
 
   /** The polled checks run once in this many sampling intervals. */
   private static final int POLL_FACTOR = 8;
+
+  /** The reason in a stopping member's readiness. */
+  public static final String SHUTTING_DOWN = "the member is shutting down";
 
   private static final Logger log = LoggerFactory.getLogger(WarningRegistry.class);
 
@@ -64,11 +67,11 @@ public final class WarningRegistry {
   private final String self;
   private final Map<Section, List<Supplier<List<Warning>>>> sources = new EnumMap<>(Section.class);
   private final List<Runnable> polls = new ArrayList<>();
-  private final Map<WarningType, String> logged = new ConcurrentHashMap<>();
 
   private final Map<String, MemberReadiness> loggedReadiness = new HashMap<>();
   private Map<List<String>, Integer> samplesByFault = Map.of();
   private volatile FaultReport report = FaultReport.NONE;
+  private volatile boolean stopping;
 
   public WarningRegistry(String self) {
     this.self = self;
@@ -101,6 +104,26 @@ public final class WarningRegistry {
     addAll(section, () -> Lists.map(Objects.requireNonNull(confirmed.get()), describe));
   }
 
+  /**
+   * Adds a source whose findings count only after a delay. The source reports how long each has
+   * lasted, so the delay does not depend on the sampling rate.
+   *
+   * @param describe takes the overdue findings, which may be none, and returns a warning or null
+   */
+  public <T> void addDelayed(
+      Section section,
+      Duration delay,
+      Supplier<Map<T, Duration>> findings,
+      Function<List<T>, @Nullable Warning> describe) {
+    add(
+        section,
+        () ->
+            describe.apply(
+                Lists.map(
+                    findings.get().entrySet(),
+                    each -> each.getValue().compareTo(delay) >= 0 ? each.getKey() : null)));
+  }
+
   void poll() {
     polls.forEach(Runnable::run);
   }
@@ -113,36 +136,32 @@ public final class WarningRegistry {
   }
 
   /**
-   * Logs a warning once per change of its text. Thread-safe.
-   *
-   * @param warning null once the problem has ended
-   */
-  public void logChange(WarningType type, Level level, @Nullable Warning warning) {
-    if (warning == null) {
-      logged.remove(type);
-    } else if (!warning.text().equals(logged.put(type, warning.text()))) {
-      log.atLevel(level).log("{}", warning.text());
-    }
-  }
-
-  /** Also logs the resolution when the problem's text becomes empty. Call on the node thread. */
-  public void logChange(WarningType type, String problem, String resolution) {
-    if (!problem.isEmpty()) {
-      logChange(type, Level.WARN, type.createWarning(problem));
-    } else if (logged.remove(type) != null) {
-      log.info("{}", resolution);
-    }
-  }
-
-  /**
-   * @param interval the time between two samples while this member has a fault
    * @param ownWarnings supplies this member's warnings, without those that others reported
    * @param onChange called on the sampling thread when the fault report has changed
    */
   public void startSampling(
-      NodeLoop loop, Duration interval, Supplier<List<Warning>> ownWarnings, Runnable onChange) {
-    scheduleNext(loop, interval, loop.loggingFailures(() -> sample(ownWarnings.get(), onChange)));
+      MemberContext context, Supplier<List<Warning>> ownWarnings, Runnable onChange) {
+    NodeLoop loop = context.threads().faults();
+    Duration interval = context.tuning().memberStatusInterval();
+    NodeConfig config = context.config();
+    WarningLog warningLog =
+        new WarningLog(
+            self, config.log().audience(), config.warnings(), context.runtime().nanoTime());
+    Runnable sample =
+        () -> {
+          List<Warning> warnings = ownWarnings.get();
+          sample(warnings, onChange);
+          if (!stopping) {
+            warningLog.update(warnings, context.runtime().nanoTime());
+          }
+        };
+    scheduleNext(loop, interval, loop.loggingFailures(sample));
     loop.scheduleRepeating(interval.multipliedBy(POLL_FACTOR), this::poll);
+  }
+
+  /** Ends the logging of warnings, because a shutdown raises and clears many. Thread-safe. */
+  public void onShutdown() {
+    stopping = true;
   }
 
   private void scheduleNext(NodeLoop loop, Duration interval, Runnable sample) {
@@ -209,14 +228,15 @@ public final class WarningRegistry {
               if (before != null && isSameProblem(before.readinessFor(subject), its)) {
                 return;
               }
-              // Log two kinds of problem at info level only: a backlog, and a cluster-wide problem
-              // such as a missing quorum. Every election causes brief cluster-wide problems.
-              // Lasting ones are logged elsewhere.
+              // A backlog, a shutdown and maintenance are routine, and every election causes brief
+              // cluster-wide problems. Lasting ones have their own warnings.
               if (its.state() == Readiness.State.CATCHING_UP
+                  || its.reason().equals(SHUTTING_DOWN)
+                  || subject.equals(MemberReadiness.MAINTENANCE)
                   || subject.equals(MemberReadiness.CLUSTER)) {
                 log.info("{}", describeProblem(member, subject, its));
               } else {
-                log.warn("{}", describeProblem(member, subject, its));
+                log.warn("not-ready: {}", describeProblem(member, subject, its));
               }
             });
     if (currentReadiness.resourcesWithProblems().isEmpty()

@@ -47,6 +47,8 @@ import org.jspecify.annotations.Nullable;
  * they say otherwise or only return a value.
  */
 public final class ReplicationPart implements Replication, LocalFeedRegistry.FeedStartStopListener {
+  private static final Duration SLOW_INITIAL_SYNC = Duration.ofSeconds(10);
+
   private static final Duration FEED_REOPEN_INTERVAL = Duration.ofSeconds(30);
 
   private final RecordLimiter limits;
@@ -121,8 +123,16 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
     followerTraffic = new FollowerTrafficDetector(runtime);
     warnings.addAll(Section.FEEDS, feeds::warnings);
     warnings.add(Section.FEED_LIMIT, feeds::tooManyFeedsWarning);
-    warnings.add(Section.STANDBY, followerTraffic::warning);
-    warnings.add(Section.STANDBY, standbySync::syncLagWarning);
+    warnings.addDelayed(
+        Section.STANDBY,
+        FollowerTrafficDetector.WARNING_DELAY,
+        followerTraffic::traffic,
+        FollowerTrafficDetector::warningFor);
+    warnings.addDelayed(
+        Section.STANDBY,
+        SLOW_INITIAL_SYNC,
+        standbySync::initialSyncWaits,
+        standbySync::syncLagWarning);
   }
 
   @Override
@@ -337,7 +347,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
   public void refresh() {
     updateClockOffsets();
     boolean leads = promotion.isLeader();
-    followerTraffic.sampleTrafficAndUpdateWarning(leads, feeds.allFeeds());
+    followerTraffic.sampleTraffic(leads, feeds.allFeeds());
     clearObsoleteWriteFailureWarnings(context.raft().status().leader());
     copyBackendStatesFromLeader();
     propagateLeaderConfigDigests();

@@ -95,7 +95,7 @@ final class MemberStatusPublisher {
       // This keeps the successor from handing leadership back.
       readiness =
           readiness.with(
-              MemberReadiness.DAEMON, Readiness.unavailable("the member is shutting down"));
+              MemberReadiness.DAEMON, Readiness.unavailable(WarningRegistry.SHUTTING_DOWN));
     }
     publish(
         new MemberStatusMessage(

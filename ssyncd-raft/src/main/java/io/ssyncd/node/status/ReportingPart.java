@@ -22,7 +22,6 @@ import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.node.replication.Replication;
-import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.vip.VipFlapDetector;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.RecordWarning;
@@ -35,7 +34,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -114,10 +112,8 @@ public final class ReportingPart implements Reporting {
 
   /** Starts to sample the warnings. Call once, on any thread. */
   public void start() {
-    NodeLoop sampler = context.threads().faults();
-    Duration interval = context.tuning().memberStatusInterval();
     registry.startSampling(
-        sampler, interval, status::ownWarnings, () -> context.loop().execute(this::publish));
+        context, status::ownWarnings, () -> context.loop().execute(this::publish));
   }
 
   /** Thread-safe. */
@@ -136,9 +132,8 @@ public final class ReportingPart implements Reporting {
     updateLeaderChangeHistory(now);
   }
 
-  /** Publishes the status message, and logs the changes of the membership and of readiness. */
+  /** Publishes the status message, and logs the changes of readiness. */
   public void refresh() {
-    logMembershipChanges();
     publish();
     registry.logReadinessChanges(cluster.members().readinessByMember(health.reportedReadiness()));
   }
@@ -165,19 +160,6 @@ public final class ReportingPart implements Reporting {
             leader.equals(context.name())
                 ? replication.promotion().state()
                 : cluster.members().state(leader));
-  }
-
-  /** Logs membership problems once per change. The status output shows them continuously. */
-  private void logMembershipChanges() {
-    StringJoiner now = new StringJoiner("; ");
-    Optional.ofNullable(context.raft().outside()).ifPresent(now::add);
-    membershipMismatchWarning().map(Warning::text).ifPresent(now::add);
-    registry.logChange(
-        ClusterWarning.MEMBERS_DIFFER,
-        now.toString(),
-        "This member belongs to the cluster, and "
-            + config.log().audience().choose("ssyncd.conf", "members(...)")
-            + " lists the same members.");
   }
 
   private Optional<Warning> membershipMismatchWarning() {

@@ -16,7 +16,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -58,15 +57,13 @@ public final class LocalVipMonitor implements AutoCloseable {
   /**
    * @param pollLoop the thread that polls for the VIP
    * @param onVipMoved called on that thread when the VIP has arrived or left
-   * @param onFifoWarning receives each failure to read the notify FIFO, and null once it is open
    */
   public LocalVipMonitor(
       MemberRuntime runtime,
       NodeConfig config,
       VipWatch.HostNetworkState host,
       NodeLoop pollLoop,
-      Runnable onVipMoved,
-      Consumer<@Nullable Warning> onFifoWarning) {
+      Runnable onVipMoved) {
     this.runtime = runtime;
     NodeConfig.Following following = config.promotion().following();
     boolean readsNotifyFifo = following.notifyFifo().isPresent() && !config.witness();
@@ -76,11 +73,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     this.fifo =
         readsNotifyFifo
             ? new NotifyFifo(
-                runtime,
-                following.notifyFifo().get(),
-                config.name(),
-                this::onNotification,
-                onFifoWarning)
+                runtime, following.notifyFifo().get(), config.name(), this::onNotification)
             : null;
     this.vip = new VipWatch(config.promotion().vip(), host, states);
     this.talksToKeepalived =

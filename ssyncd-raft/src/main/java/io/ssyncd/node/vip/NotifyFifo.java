@@ -41,7 +41,6 @@ final class NotifyFifo implements AutoCloseable {
   private final Path file;
   private final VrrpLineDecoder lines;
   private final String member;
-  private final Consumer<@Nullable Warning> onWarning;
   private boolean closed;
   private @Nullable FileChannel openChannel;
   private @Nullable Object openKey;
@@ -54,12 +53,7 @@ final class NotifyFifo implements AutoCloseable {
    * @param lineConsumer receives each parsed line on the reader thread
    */
   NotifyFifo(
-      MemberRuntime runtime,
-      Path file,
-      String member,
-      Consumer<VrrpNotification> lineConsumer,
-      Consumer<@Nullable Warning> onWarning) {
-    this.onWarning = onWarning;
+      MemberRuntime runtime, Path file, String member, Consumer<VrrpNotification> lineConsumer) {
     this.runtime = runtime;
     this.file = file;
     this.lines = new VrrpLineDecoder(lineConsumer);
@@ -154,7 +148,7 @@ final class NotifyFifo implements AutoCloseable {
       openKey = key;
     }
     log.info("Reading keepalived notifications from {}.", file);
-    setWarning(null);
+    warning = null;
     return channel;
   }
 
@@ -183,14 +177,9 @@ final class NotifyFifo implements AutoCloseable {
             ? "the FIFO does not exist; keepalived creates it at startup if vrrp_notify_fifo is set"
                 + " to this path"
             : String.valueOf(e.getMessage());
-    setWarning(
+    warning =
         VipWarning.NOTIFY_FIFO.createWarning(
-            "keepalived notifications cannot be read from " + file + ": " + what + "."));
-  }
-
-  private void setWarning(@Nullable Warning next) {
-    onWarning.accept(next);
-    warning = next;
+            "keepalived notifications cannot be read from " + file + ": " + what + ".");
   }
 
   private synchronized boolean isClosed() {

@@ -172,19 +172,16 @@ public final class TrackFile {
       warning = null;
     } catch (IOException e) {
       boolean gone = lastWrittenValue <= value || tryDeleteOutdatedFile();
-      String text =
-          "The track file "
-              + file
-              + " cannot be written, so keepalived "
-              + (gone
-                  ? "does not see this member's readiness"
-                  : "still sees an old value that overstates this member's readiness")
-              + ". Cause: "
-              + e;
-      if (warning == null) {
-        log.warn(text);
-      }
-      warning = VipWarning.TRACK_FILE.createWarning(text);
+      warning =
+          VipWarning.TRACK_FILE.createWarning(
+              "The track file "
+                  + file
+                  + " cannot be written, so keepalived "
+                  + (gone
+                      ? "does not see this member's readiness"
+                      : "still sees an old value that overstates this member's readiness")
+                  + ". Cause: "
+                  + e);
     } finally {
       writingSince = null;
     }

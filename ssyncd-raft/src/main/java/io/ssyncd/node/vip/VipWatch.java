@@ -160,9 +160,6 @@ public final class VipWatch {
     } catch (SocketException e) {
       // Keep the last known VIP location. If a read error counted as losing the VIP, this member
       // would stop replicating its new sessions.
-      if (warning == null) {
-        log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
-      }
       warning =
           VipWarning.VIP_UNKNOWN.createWarning(
               "Cannot read this host's IP addresses, so the VIP holder is unknown: " + e);

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.ingest.IngestQueueCounters;
+import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.table.SessionTable;
@@ -32,12 +34,22 @@ class FollowerTrafficDetectorTest {
   private final FollowerTrafficDetector traffic =
       new FollowerTrafficDetector(time.runtime(), Duration.ZERO);
 
+  private List<Warning> warnings() {
+    WarningRegistry registry = new WarningRegistry("a");
+    registry.addDelayed(
+        WarningRegistry.Section.STANDBY,
+        FollowerTrafficDetector.WARNING_DELAY,
+        traffic::traffic,
+        FollowerTrafficDetector::warningFor);
+    return registry.collect(List.of());
+  }
+
   private void simulateWindow(boolean busy) {
     time.runFor(Duration.ofMillis(1));
     if (busy) {
       pound.eventCount.incrementAndGet();
     }
-    traffic.sampleTrafficAndUpdateWarning(false, List.of(feed));
+    traffic.sampleTraffic(false, List.of(feed));
   }
 
   @Test
@@ -45,19 +57,19 @@ class FollowerTrafficDetectorTest {
     simulateWindow(true);
     simulateWindow(true);
     simulateWindow(true);
-    assertThat(traffic.warning()).isNull();
+    assertThat(warnings()).isEmpty();
     simulateWindow(true);
-    assertThat(traffic.warning()).isNotNull();
-    assertThat(traffic.warning().text()).contains("f1");
-    traffic.sampleTrafficAndUpdateWarning(true, List.of(feed));
-    assertThat(traffic.warning()).isNull();
+    assertThat(warnings()).hasSize(1);
+    assertThat(warnings().get(0).text()).contains("f1");
+    traffic.sampleTraffic(true, List.of(feed));
+    assertThat(warnings()).isEmpty();
   }
 
   @Test
   void occasionalBurstsDoNotTriggerTheTrafficWarning() {
     for (int i = 0; i < 20; i++) {
       simulateWindow(i % 3 == 0);
-      assertThat(traffic.warning()).isNull();
+      assertThat(warnings()).isEmpty();
     }
   }
 
@@ -71,7 +83,7 @@ class FollowerTrafficDetectorTest {
         feed.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
     for (int i = 0; i < 20; i++) {
       simulateWindow(true);
-      assertThat(traffic.warning()).isNull();
+      assertThat(warnings()).isEmpty();
     }
     write.cancel();
   }

@@ -23,7 +23,7 @@ import org.junit.jupiter.api.extension.RegisterExtension;
  * changed its records.
  */
 class StandbySyncTrackerTest {
-  private static final Duration LONG = StandbySyncTracker.INITIAL_SYNC_WARNING_DELAY;
+  private static final Duration LONG = Duration.ofSeconds(10);
 
   @RegisterExtension final VirtualTime time = new VirtualTime();
   private final LocalFeed local =
@@ -49,18 +49,18 @@ class StandbySyncTrackerTest {
   void standbyReportsLagWhileItsProxyLacksReplicatedSessions() throws Exception {
     long later = time.runtime().nanoTime() + LONG.multipliedBy(2).toNanos();
     assertThat(feed.unwrittenLogEntryCount()).isEqualTo(1);
-    assertThat(feed.isInitialSyncOverdue(later)).isTrue();
+    assertThat(feed.initialSyncWait(later)).isGreaterThan(LONG);
     write();
     assertThat(feed.unwrittenLogEntryCount()).isZero();
-    assertThat(feed.isInitialSyncOverdue(later)).isFalse();
+    assertThat(feed.initialSyncWait(later)).isZero();
 
     feed.onLocalRecordsLost(Set.of(), later);
     assertThat(feed.unwrittenLogEntryCount()).isZero();
     feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
     feed.onLocalRecordsLost(Set.of(Scope.farm("f1")), later);
     assertThat(feed.unwrittenLogEntryCount()).isEqualTo(1);
-    assertThat(feed.isInitialSyncOverdue(later)).isFalse();
-    assertThat(feed.isInitialSyncOverdue(later + LONG.toNanos() + 1)).isTrue();
+    assertThat(feed.initialSyncWait(later)).isZero();
+    assertThat(feed.initialSyncWait(later + LONG.toNanos() + 1)).isGreaterThan(LONG);
     write();
     assertThat(feed.unwrittenLogEntryCount()).isZero();
   }

@@ -3,7 +3,6 @@ package io.ssyncd.node.members;
 import static ch.qos.logback.classic.Level.INFO;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import ch.qos.logback.classic.Level;
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
@@ -88,17 +87,5 @@ class WarningRegistryTest {
     }
 
     assertThat(raised).containsExactly(0, 0, 1, 0);
-  }
-
-  @Test
-  void logsAProblemOncePerTextAndAgainAfterItHasEnded() {
-    try (CapturedLog log = CapturedLog.startCapturing(WarningRegistry.class)) {
-      for (String problem : List.of("", "x", "x", "y", "", "", "y")) {
-        registry.logChange(VipWarning.VIP_FLAPS, problem, "over");
-      }
-
-      assertThat(log.messagesAt(Level.WARN)).containsExactly("x", "y", "y");
-      assertThat(log.messagesAt(Level.INFO)).containsExactly("over");
-    }
   }
 }

@@ -34,7 +34,7 @@ public class NotifyFifoTest {
   @BeforeEach
   void createReader() {
     file = directory.resolve("keepalived.fifo");
-    fifo = new NotifyFifo(MemberRuntime.system(), file, "a", received::add, warning -> {});
+    fifo = new NotifyFifo(MemberRuntime.system(), file, "a", received::add);
   }
 
   @AfterEach

@@ -214,15 +214,11 @@ public final class BackupListener implements AutoCloseable {
       log.info("Listening for legacy backups on {}.", listenAddressText());
     } catch (IOException e) {
       closeQuietly(opened);
-      String text =
+      problem =
           "Cannot listen for legacy backups on "
               + listenAddressText()
               + " (retrying automatically): "
               + e.getMessage();
-      if (!text.equals(problem)) {
-        problem = text;
-        log.warn("{}", text);
-      }
     }
   }
 

@@ -642,7 +642,6 @@ public final class PoundSink implements SessionSink {
               + " sessions to Pound when it became leader, but "
               + count
               + " of them were missing or on another backend when it read them back.";
-      log.warn(text);
       missingSessions =
           new MissingSessionsWarning(
               RecordWarning.SINK_PARTIAL.createWarning(text), System.nanoTime());

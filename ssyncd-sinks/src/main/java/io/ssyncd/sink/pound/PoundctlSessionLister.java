@@ -12,12 +12,9 @@ import java.io.IOException;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Verifies a write by listing Pound's sessions with poundctl. */
 final class PoundctlSessionLister {
-  private static final Logger log = LoggerFactory.getLogger(PoundctlSessionLister.class);
 
   private final Feed feed;
   private final PoundctlTool tool;
@@ -54,7 +51,6 @@ final class PoundctlSessionLister {
               + ": poundctl failed, so the write was verified only with a session dump: "
               + e.getMessage();
       lastFailure = PoundWarning.POUNDCTL_FAILED.createWarning(text);
-      log.warn(text);
       tally.note(text);
       return null;
     }

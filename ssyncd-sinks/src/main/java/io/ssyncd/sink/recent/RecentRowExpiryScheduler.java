@@ -175,15 +175,12 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
     warning = failure;
   }
 
-  private Warning failureWarning(KernelTable table, IOException why) {
+  private static Warning failureWarning(KernelTable table, IOException why) {
     String text =
         "Cannot remove expired entries from the xt_recent table "
             + table.name()
             + ", so iptables rules keep matching them for too long: "
             + why;
-    if (warning == null) {
-      log.warn(text);
-    }
     return KernelWarning.REMOVAL_FAILED.createWarning(text);
   }
 

@@ -209,8 +209,8 @@ final class NftPoller implements Runnable {
     health.connected(false);
     closeMaps();
     String text = "Cannot read the nftables maps, so their changes are not replicated: " + why;
-    if (health.warn(UNAVAILABLE, "", text)) {
-      log.warn(text, unexpectedException);
+    if (health.warn(UNAVAILABLE, "", text) && unexpectedException != null) {
+      log.warn("Unexpected error while reading the nftables maps.", unexpectedException);
     }
   }
 
@@ -284,15 +284,10 @@ final class NftPoller implements Runnable {
       // an error.
       closeMaps();
       schedule.skip(name, System.nanoTime());
-      if (health.warn(
+      health.warn(
           KernelWarning.TABLE_UNREADABLE.code(),
           name,
-          "Cannot read the nftables map " + name + ", so its changes are not replicated: " + e)) {
-        log.warn(
-            "Cannot read the nftables map {}, so its changes are not replicated: {}",
-            name,
-            e.toString());
-      }
+          "Cannot read the nftables map " + name + ", so its changes are not replicated: " + e);
     }
   }
 
@@ -314,9 +309,7 @@ final class NftPoller implements Runnable {
               + " is at least 90 % full (size "
               + shape.size()
               + "). A full map cannot store new clients. Declare the map with a larger size.";
-      if (health.warn(KernelWarning.NFT_MAP_FULL.code(), shape.name(), text)) {
-        log.warn(text);
-      }
+      health.warn(KernelWarning.NFT_MAP_FULL.code(), shape.name(), text);
     } else {
       health.clear(KernelWarning.NFT_MAP_FULL.code(), shape.name());
     }
@@ -333,9 +326,7 @@ final class NftPoller implements Runnable {
             "Netlink is unavailable, so ssyncd reads the nftables maps with the nft program, which"
                 + " uses about ten times as much CPU: "
                 + why;
-        if (health.warn(UNAVAILABLE, "netlink", text)) {
-          log.warn(text);
-        }
+        health.warn(UNAVAILABLE, "netlink", text);
       }
     }
     return now;

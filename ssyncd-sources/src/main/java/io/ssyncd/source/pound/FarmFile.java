@@ -13,8 +13,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Tracks two versions of a farm's pound.cfg: the file on disk, and the version that the running
@@ -25,7 +23,6 @@ import org.slf4j.LoggerFactory;
  * Session TTLs always come from the version that Pound loaded.
  */
 public final class FarmFile {
-  private static final Logger log = LoggerFactory.getLogger(FarmFile.class);
 
   private static final long MIN_FALLBACK_TTL_MS = Duration.ofHours(24).toMillis();
 
@@ -81,16 +78,12 @@ public final class FarmFile {
 
   /**
    * Reads pound.cfg again. If the file is unreadable or invalid, the error appears as a status
-   * warning and is logged once.
+   * warning.
    */
   public synchronized void refresh() {
-    ConfigFileReadResult before = lastRead;
-    ConfigFileReadResult now = readConfigFile(before.farm());
+    ConfigFileReadResult now = readConfigFile(lastRead.farm());
     lastRead = now;
     updatePendingConfig();
-    if (now.problem() != null && !now.problem().equals(before.problem())) {
-      log.warn("Farm {}: {}", farm, now.problem().text());
-    }
     if (now.problem() == null && now.farm() != null) {
       runningConfigs.onPoundConfigRead(now.farm());
     } else {

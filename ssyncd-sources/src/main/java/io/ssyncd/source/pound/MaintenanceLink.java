@@ -138,7 +138,7 @@ public final class MaintenanceLink {
       }
       failure = now.isComplete() ? null : tooManyPoundctlOverridesWarning();
     } catch (IOException e) {
-      setWarningAndLogIfChanged("cannot read which services and backends are disabled in Pound", e);
+      setWarning("cannot read which services and backends are disabled in Pound", e);
     }
   }
 
@@ -169,7 +169,7 @@ public final class MaintenanceLink {
       applied = now;
       failure = null;
     } catch (IOException e) {
-      setWarningAndLogIfChanged(
+      setWarning(
           "cannot disable the services and backends that were disabled in the leader's Pound", e);
     }
     return changed;
@@ -191,7 +191,7 @@ public final class MaintenanceLink {
           .map(each -> (each.getValue() ? "disable " : "enable ") + farm.displayName(each.getKey()))
           .toList();
     } catch (IOException e) {
-      setWarningAndLogIfChanged("cannot read which services and backends are disabled in Pound", e);
+      setWarning("cannot read which services and backends are disabled in Pound", e);
       return List.of();
     }
   }
@@ -228,14 +228,10 @@ public final class MaintenanceLink {
             + " limit are lost at a failover.");
   }
 
-  private void setWarningAndLogIfChanged(String problem, IOException e) {
-    Warning now =
+  private void setWarning(String problem, IOException e) {
+    failure =
         PoundWarning.MAINTENANCE_UNKNOWN.createWarning(
             "Farm " + link.config().farm() + ": " + problem + ": " + e.getMessage());
-    if (!now.equals(failure)) {
-      log.warn(now.text());
-    }
-    failure = now;
   }
 
   /**

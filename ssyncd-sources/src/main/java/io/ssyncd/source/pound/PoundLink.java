@@ -13,7 +13,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -306,15 +305,15 @@ public final class PoundLink implements AutoCloseable {
         path = config.socket(farm.farmNameInPoundConfig());
         completedDump = readFromPoundUntilDisconnected(PoundSocket.connect(path));
       } catch (LinkException e) {
-        onConnectionFailure(e.warning());
+        problem = e.warning();
       } catch (IOException e) {
-        onConnectionFailure(createPoundUnreachableWarning(e.getMessage()));
+        problem = createPoundUnreachableWarning(e.getMessage());
       } catch (RuntimeException | LinkageError e) {
         // Catch LinkageError too, because it is thrown if jnr's native library cannot be unpacked
         // or loaded.
         log.error(
             "Farm {}: unexpected error while reading from Pound. Reconnecting.", config.farm(), e);
-        onConnectionFailure(createPoundUnreachableWarning("internal error: " + e));
+        problem = createPoundUnreachableWarning("internal error: " + e);
       }
       if (completedDump) {
         backoff.reset();
@@ -349,7 +348,8 @@ public final class PoundLink implements AutoCloseable {
     } finally {
       connection = null;
       if (!closing) {
-        onConnectionFailure(end);
+        log.info("Farm {}: the connection to Pound has ended.", config.farm());
+        problem = end;
       }
       now.onReadLoopExit(end.text());
       new GracefulPoundDisconnect(path, now.peer(), config, buffer)
@@ -390,15 +390,11 @@ public final class PoundLink implements AutoCloseable {
     PeerProcess process = dumpedConnection.peer().process();
     if (dump.liveness() == Dump.Liveness.DEAF) {
       int consecutiveFailures = eventStreamCheck.recordFailedCheck(process, System.nanoTime());
-      // The check for session events repeats indefinitely, so log only its first two consecutive
-      // failures to avoid flooding the log.
-      if (consecutiveFailures <= 2) {
+      if (consecutiveFailures == 1) {
         log.warn(
-            "Farm {}: Pound (pid {}) sends no session events, so its sessions are not replicated."
-                + " {}",
+            "Farm {}: Pound (pid {}) sends no session events. Reconnecting.",
             config.farm(),
-            process.pid(),
-            consecutiveFailures == 1 ? "Reconnecting." : "Restart Pound's worker process.");
+            process.pid());
       }
       // After the first check that finds no events, return false to force a reconnect. That helps
       // if another program has connected, because Pound sends events only to its newest connection.
@@ -510,18 +506,9 @@ public final class PoundLink implements AutoCloseable {
     log.info("Farm {}: connected to Pound (pid {}).", config.farm(), process.pid());
   }
 
-  /** Records why there is no connection to Pound, and logs the reason if it has changed. */
-  private void onConnectionFailure(Warning reason) {
-    if (!Objects.equals(problem, reason)) {
-      log.warn("Farm {}: {}", config.farm(), reason.text());
-    }
-    problem = reason;
-  }
-
   private void onProtocolError(Warning warning) {
     malformed.incrementAndGet();
     lastProtocolError = new ProtocolError(warning, System.nanoTime());
-    log.warn("Farm {}: {}", config.farm(), warning.text());
   }
 
   private List<Warning> connectionWarnings(@Nullable PoundConnection now) {

@@ -77,9 +77,7 @@ final class MissingConntrackEventsCheck {
             + " the xt_recent tables. Likely cause: "
             + reason
             + ".";
-    if (health.warn(CODE, "", text)) {
-      log.warn(text);
-    }
+    health.warn(CODE, "", text);
   }
 
   private boolean areConntrackEventsDisabledBySysctl() {

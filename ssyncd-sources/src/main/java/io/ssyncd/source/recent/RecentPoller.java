@@ -319,18 +319,10 @@ final class RecentPoller implements Runnable {
         return;
       }
       schedule.skip(name, System.nanoTime());
-      if (health.warn(
+      health.warn(
           KernelWarning.TABLE_UNREADABLE.code(),
           name,
-          "Cannot read the xt_recent table "
-              + name
-              + ", so its changes are not replicated: "
-              + e)) {
-        log.warn(
-            "Cannot read the xt_recent table {}, so its changes are not replicated: {}",
-            name,
-            e.toString());
-      }
+          "Cannot read the xt_recent table " + name + ", so its changes are not replicated: " + e);
     } finally {
       table.lock().unlock();
     }
@@ -360,9 +352,7 @@ final class RecentPoller implements Runnable {
       }
       return changed;
     } catch (IOException e) {
-      if (health.warn(KernelWarning.JIFFIES_CLOCK.code(), "", e.toString())) {
-        log.warn("Changes to xt_recent entries cannot be replicated: {}", e.toString());
-      }
+      health.warn(KernelWarning.JIFFIES_CLOCK.code(), "", e.toString());
       return false;
     }
   }
@@ -430,9 +420,7 @@ final class RecentPoller implements Runnable {
       }
       String text =
           "Cannot list the xt_recent tables. Check that the xt_recent module is loaded: " + e;
-      if (health.warn(KernelWarning.XT_RECENT_MISSING.code(), "", text)) {
-        log.warn(text);
-      }
+      health.warn(KernelWarning.XT_RECENT_MISSING.code(), "", text);
       return List.of();
     }
   }

@@ -5,8 +5,6 @@ import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.polled.SourceHealth;
 import java.util.ArrayList;
 import java.util.List;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Compares the rows from one scan of an xt_recent table with the cached rows. The caller must hold
@@ -14,7 +12,6 @@ import org.slf4j.LoggerFactory;
  */
 final class RecentTableScan implements RowHandler {
   private static final String HITS = KernelWarning.TABLE_HITS.code();
-  private static final Logger log = LoggerFactory.getLogger(RecentTableScan.class);
 
   private final KernelTable table;
   private final boolean includeUnchanged;
@@ -84,9 +81,7 @@ final class RecentTableScan implements RowHandler {
             "The xt_recent table %s has entries with more than %d hits. Only the newest %d hits are"
                 + " replicated, so a rule with a higher --hitcount may not match after a failover.",
             table.name(), most, most);
-    if (health.warn(HITS, table.name(), text)) {
-      log.warn(text);
-    }
+    health.warn(HITS, table.name(), text);
   }
 
   /**

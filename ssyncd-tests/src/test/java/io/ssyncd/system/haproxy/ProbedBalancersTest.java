@@ -144,7 +144,9 @@ class ProbedBalancersTest {
     backendStatus = 503;
     for (Balancer each : balancers.all()) {
       awaitWarningOnAll("probe-failing", each, "shop", "responded with status 503");
-      assertThat(each.member().readDaemonLog()).doesNotContain("status 503");
+      assertThat(each.member().readDaemonLog().lines())
+          .filteredOn(line -> line.contains("status 503"))
+          .allMatch(line -> line.contains("probe-failing"));
     }
     assertThat(leader.holdsVip()).isTrue();
     backendStatus = 200;

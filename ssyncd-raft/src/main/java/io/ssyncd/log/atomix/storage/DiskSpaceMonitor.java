@@ -56,9 +56,6 @@ public final class DiskSpaceMonitor implements Runnable {
             "Disk space is low: "
                 + space.describeFreeAndRequiredSpace(measurement.freeBytes())
                 + ". This member stops if the free space falls below that minimum.";
-        if (lowSpaceWarning.isEmpty()) {
-          log.warn("{}", text);
-        }
         lowSpaceWarning = Optional.of(text);
       }
       case BELOW_MINIMUM ->
