@@ -20,7 +20,7 @@ public final class SessionLocationText {
     return listener
         + ", service "
         + serviceLabel(session)
-        + (isServiceConfiguredLocally(session) ? "" : NOT_ON_THIS_HOST);
+        + (session.isServiceConfiguredLocally() ? "" : NOT_ON_THIS_HOST);
   }
 
   /**
@@ -53,13 +53,8 @@ public final class SessionLocationText {
    */
   public static String backendLabelWithAvailability(RecordView session) {
     return backendLabel(session)
-        + (isServiceConfiguredLocally(session) && !session.isBackendConfiguredLocally()
+        + (session.isServiceConfiguredLocally() && !session.isBackendConfiguredLocally()
             ? NOT_ON_THIS_HOST
             : "");
-  }
-
-  /** Returns whether the session's service is configured on this host. */
-  public static boolean isServiceConfiguredLocally(RecordView session) {
-    return session.isServiceConfiguredLocally();
   }
 }

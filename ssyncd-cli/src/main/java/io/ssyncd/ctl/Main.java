@@ -6,7 +6,6 @@ import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.CliContext.Format;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.terminal.Terminal;
-import io.ssyncd.ctl.terminal.TerminalColours;
 import io.ssyncd.daemon.Version;
 import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.PrintStream;
@@ -18,6 +17,8 @@ import java.util.List;
 import java.util.Map;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Help;
+import picocli.CommandLine.Help.Ansi;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -154,7 +155,8 @@ public final class Main implements Runnable, CliContext.Provider {
     line.setExpandAtFiles(false);
     line.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
     line.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
-    line.setColorScheme(TerminalColours.helpColourScheme());
+    boolean colour = Terminal.current().isColourEnabled(System.getenv());
+    line.setColorScheme(Help.defaultColorScheme(colour ? Ansi.ON : Ansi.OFF));
     line.setParameterExceptionHandler(new UsageErrorHandler());
     if (commandClasses.size() > 1) {
       // Group the subcommands under headings in the help output. This is unnecessary if ssyncdctl

@@ -111,7 +111,11 @@ public final class CliContext {
   public DaemonResponse sendRequestWithin(ObjectNode request, Duration limit)
       throws ControlException {
     return ControlClient.sendRequest(
-        socket, request, limit.compareTo(TIMEOUT) < 0 ? limit : TIMEOUT, item -> {});
+        socket,
+        request,
+        limit.compareTo(TIMEOUT) < 0 ? limit : TIMEOUT,
+        /* body= */ null,
+        item -> {});
   }
 
   /**
@@ -122,7 +126,7 @@ public final class CliContext {
    */
   public DaemonResponse sendRequest(ObjectNode request, ControlClient.ItemListener items)
       throws ControlException {
-    return ControlClient.sendRequest(socket, request, TIMEOUT, items);
+    return ControlClient.sendRequest(socket, request, TIMEOUT, /* body= */ null, items);
   }
 
   /**
@@ -134,7 +138,7 @@ public final class CliContext {
   public DaemonResponse sendLongRunningRequest(ObjectNode request, String activity)
       throws ControlException {
     try (TerminalProgressLine unused = startProgress(activity)) {
-      return ControlClient.sendRequest(socket, request, LONG_TIMEOUT, item -> {});
+      return ControlClient.sendRequest(socket, request, LONG_TIMEOUT, /* body= */ null, item -> {});
     }
   }
 
@@ -170,31 +174,24 @@ public final class CliContext {
   }
 
   /**
-   * Asks the operator for confirmation and returns whether to proceed. Returns true without asking
-   * if standard input is not a terminal.
-   */
-  public boolean confirm(String question, String messageIfDeclined) {
-    boolean confirmed = prompt(question);
-    if (!confirmed) {
-      err.println(messageIfDeclined);
-    }
-    return confirmed;
-  }
-
-  /**
-   * Prompts on standard error, because a program may read standard output, and returns whether the
-   * command should proceed. Returns true without a prompt if standard input is not a terminal.
+   * Asks the operator for confirmation and returns whether to proceed. The prompt goes to standard
+   * error, because a program may read standard output. Returns true without asking if standard
+   * input is not a terminal.
    *
    * @param question the prompt, without the "[y/N]" suffix
    */
-  private boolean prompt(String question) {
+  public boolean confirm(String question, String messageIfDeclined) {
     if (!Terminal.current().stdinIsTerminal()) {
       return true;
     }
     err.print(TerminalEscaper.escape(question) + " [y/N] ");
     err.flush();
     String answer = readLine();
-    return answer != null && answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
+    boolean confirmed = answer != null && answer.strip().toLowerCase(Locale.ROOT).startsWith("y");
+    if (!confirmed) {
+      err.println(messageIfDeclined);
+    }
+    return confirmed;
   }
 
   private static @Nullable String readLine() {
@@ -220,6 +217,18 @@ public final class CliContext {
       printUtf8(renderer.apply(response.as(type)));
     }
     return response.exitCode();
+  }
+
+  /** Sends a request, shows the daemon's progress, and then calls {@link #printResponse}. */
+  public <T extends Record> int sendAndPrint(
+      ObjectNode request, String progressLabel, Class<T> type, Function<T, String> renderer)
+      throws ControlException {
+    return printResponse(sendRequestAndShowProgress(request, progressLabel), type, renderer);
+  }
+
+  /** Prints a line on standard error. The caller must escape untrusted text. */
+  public void printNotice(String line) {
+    err.println(line);
   }
 
   public void printBytes(byte[] bytes) {

@@ -56,16 +56,6 @@ public final class ControlClient {
    *
    * @param idleTimeout how long the daemon may stay silent, for example while suspended, before the
    *     request fails
-   */
-  static DaemonResponse sendRequest(
-      Path socket, ObjectNode request, Duration idleTimeout, ItemListener items)
-      throws ControlException {
-    return sendRequest(socket, request, idleTimeout, null, items);
-  }
-
-  /**
-   * Sends a request with an optional body, and returns the response.
-   *
    * @param body a file to send after the request; null for none
    */
   static DaemonResponse sendRequest(
@@ -95,7 +85,7 @@ public final class ControlClient {
       @Nullable Path body,
       ItemListener items)
       throws ControlException {
-    try (SocketChannel channel = openUnixSocketChannel();
+    try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         IdleTimeout idleTimer = new IdleTimeout(channel, idleTimeout)) {
       try {
         connect(channel, socket);
@@ -149,10 +139,6 @@ public final class ControlClient {
       }
     }
     channel.shutdownOutput();
-  }
-
-  private static SocketChannel openUnixSocketChannel() throws IOException {
-    return SocketChannel.open(StandardProtocolFamily.UNIX);
   }
 
   private static DaemonResponse readResponse(

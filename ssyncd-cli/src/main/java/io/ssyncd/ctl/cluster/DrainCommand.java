@@ -72,10 +72,8 @@ public final class DrainCommand extends BaseCommand {
           "The daemon on this host is shutting down because of --force.\n"
               + "No other member has confirmed that it took over.\n");
     }
-    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context.err()::println);
-    if (handover.forced().isPresent()) {
-      context.err().println(TerminalEscaper.escape(handover.forced().get()));
-    }
+    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context::printNotice);
+    handover.forced().map(TerminalEscaper::escape).ifPresent(context::printNotice);
     return response.exitCode();
   }
 }

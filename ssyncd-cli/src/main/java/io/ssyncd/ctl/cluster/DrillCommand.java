@@ -59,9 +59,9 @@ public final class DrillCommand extends BaseCommand {
       // Exit code 0 would claim that a failover works.
       return ExitCode.TRY_AGAIN;
     }
-    return context.printResponse(
-        context.sendRequestAndShowProgress(
-            CliContext.newRequest("drill").put("timeoutSeconds", timeout.toSeconds()), "drill"),
+    return context.sendAndPrint(
+        CliContext.newRequest("drill").put("timeoutSeconds", timeout.toSeconds()),
+        "drill",
         DrillResponse.class,
         DrillText::format);
   }

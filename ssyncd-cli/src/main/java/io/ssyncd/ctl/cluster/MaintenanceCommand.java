@@ -92,10 +92,8 @@ public final class MaintenanceCommand extends BaseCommand {
           (successor.isEmpty() ? "" : TerminalEscaper.escape(successor) + " is serving. ")
               + "This member is in maintenance mode until you run ssyncdctl maintenance off.\n");
     }
-    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context.err()::println);
-    if (handover.forced().isPresent()) {
-      context.err().println(TerminalEscaper.escape(handover.forced().get()));
-    }
+    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context::printNotice);
+    handover.forced().map(TerminalEscaper::escape).ifPresent(context::printNotice);
     return response.exitCode();
   }
 }

@@ -28,8 +28,9 @@ public final class ReloadCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    return context.printResponse(
-        context.sendRequestAndShowProgress(CliContext.newRequest("reload"), "reloading"),
+    return context.sendAndPrint(
+        CliContext.newRequest("reload"),
+        "reloading",
         ReloadResponse.class,
         ReloadCommand::formatResult);
   }

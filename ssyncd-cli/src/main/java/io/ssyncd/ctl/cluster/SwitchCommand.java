@@ -84,11 +84,9 @@ public final class SwitchCommand extends BaseCommand {
   protected int run(CliContext context) throws ControlException {
     if (!legacyArguments.isEmpty()) {
       validateAddressAndPortArguments();
-      context
-          .err()
-          .println(
-              "ssyncdctl: Ignoring the address and port, because members already know each other's"
-                  + " addresses.");
+      context.printNotice(
+          "ssyncdctl: Ignoring the address and port, because members already know each other's"
+              + " addresses.");
     }
     DaemonResponse response =
         context.sendRequestAndShowProgress(
@@ -101,15 +99,13 @@ public final class SwitchCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     }
-    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context.err()::println);
+    handover.unchecked().map(TerminalEscaper::escape).ifPresent(context::printNotice);
     if (handover.forced().isPresent()) {
-      context
-          .err()
-          .println(
-              "ssyncdctl: Leadership was transferred because of --force, although "
-                  + TerminalEscaper.escape(handover.forced().get())
-                  + ". A leader that is not ready to serve clients may at once hand over to a"
-                  + " better-prepared member.");
+      context.printNotice(
+          "ssyncdctl: Leadership was transferred because of --force, although "
+              + TerminalEscaper.escape(handover.forced().get())
+              + ". A leader that is not ready to serve clients may at once hand over to a"
+              + " better-prepared member.");
     }
     return response.exitCode();
   }

@@ -11,7 +11,6 @@ import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.view.DirectoryText;
 import java.time.Duration;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -44,18 +43,6 @@ public final class DirectoriesCommand extends BaseCommand {
 
   private static ObjectNode request(String verb, String name) {
     return CliContext.newRequest("directories-" + verb).put("set", name);
-  }
-
-  /** The daemon sends progress messages until the command ends, so the client never times out. */
-  private static <T extends Record> int send(
-      CliContext context,
-      ObjectNode request,
-      String activity,
-      Class<T> type,
-      Function<T, String> formatter)
-      throws ControlException {
-    return context.printResponse(
-        context.sendRequestAndShowProgress(request, activity), type, formatter);
   }
 
   @Command(
@@ -116,15 +103,13 @@ public final class DirectoriesCommand extends BaseCommand {
     @Override
     protected int run(CliContext context) throws ControlException {
       if (dismiss) {
-        return send(
-            context,
+        return context.sendAndPrint(
             request("dismiss", name).put("path", path),
             "dismissing",
             Result.class,
             result -> DirectoryText.formatResult(result, "file", "moved to the trash"));
       }
-      return send(
-          context,
+      return context.sendAndPrint(
           request("conflicts", name).put("path", path),
           "listing",
           Listing.class,
@@ -164,8 +149,7 @@ public final class DirectoriesCommand extends BaseCommand {
     protected int run(CliContext context) throws ControlException {
       String selected = path == null ? "." : path;
       if (!empty) {
-        return send(
-            context,
+        return context.sendAndPrint(
             request("trash", name).put("path", selected),
             "listing",
             Listing.class,
@@ -181,8 +165,7 @@ public final class DirectoriesCommand extends BaseCommand {
       if (!yes && !context.confirm(question, "Cancelled. No files were deleted.")) {
         return 0;
       }
-      return send(
-          context,
+      return context.sendAndPrint(
           request("empty-trash", name).put("path", selected),
           "deleting",
           Result.class,
@@ -236,12 +219,8 @@ public final class DirectoriesCommand extends BaseCommand {
     @Override
     protected int run(CliContext context) throws ControlException {
       if (path == null && id.isEmpty() && since == null) {
-        return send(
-            context,
-            request("refill", name),
-            "reverting",
-            Result.class,
-            DirectoryText::formatRefill);
+        return context.sendAndPrint(
+            request("refill", name), "reverting", Result.class, DirectoryText::formatRefill);
       }
       if (path == null || path.isEmpty()) {
         throw usageError("PATH is missing or empty; write a dot for the whole directory");
@@ -250,8 +229,7 @@ public final class DirectoriesCommand extends BaseCommand {
       if (since != null) {
         request.put("sinceSeconds", since.toSeconds());
       }
-      return send(
-          context,
+      return context.sendAndPrint(
           request,
           "restoring",
           Result.class,
@@ -278,8 +256,7 @@ public final class DirectoriesCommand extends BaseCommand {
 
     @Override
     protected int run(CliContext context) throws ControlException {
-      return send(
-          context,
+      return context.sendAndPrint(
           request("confirm", name),
           "publishing",
           Result.class,
@@ -311,8 +288,7 @@ public final class DirectoriesCommand extends BaseCommand {
 
     @Override
     protected int run(CliContext context) throws ControlException {
-      return send(
-          context,
+      return context.sendAndPrint(
           request("verify", name).put("quick", quick),
           "comparing",
           Comparison.class,

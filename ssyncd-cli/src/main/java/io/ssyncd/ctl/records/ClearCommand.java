@@ -72,19 +72,17 @@ public final class ClearCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else {
-      context.err().println("Cleared " + selection + ".");
+      context.printNotice("Cleared " + selection + ".");
       for (Map.Entry<String, Integer> table :
           response.as(ClearResponse.class).emptied().entrySet()) {
-        context
-            .err()
-            .println(
-                labels.containerNoun()
-                    + " "
-                    + TerminalEscaper.escape(table.getKey())
-                    + ": "
-                    + table.getValue()
-                    + " "
-                    + labels.clearResultPhrase());
+        context.printNotice(
+            labels.containerNoun()
+                + " "
+                + TerminalEscaper.escape(table.getKey())
+                + ": "
+                + table.getValue()
+                + " "
+                + labels.clearResultPhrase());
       }
     }
     return response.exitCode();

@@ -1,12 +1,11 @@
 package io.ssyncd.ctl.records;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.LegacyListingWriter;
 import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
-import io.ssyncd.ctl.client.DaemonResponse;
 import java.util.List;
 import java.util.Optional;
 import picocli.CommandLine.Command;
@@ -46,17 +45,8 @@ public final class CountCommand extends BaseCommand {
 
   @Override
   protected int run(CliContext context) throws ControlException {
-    ObjectNode request = CliContext.newRequest("count").put("kind", kind);
     Optional<String> name = FarmOrTableArgument.parseFarmTableOrMapName(scope, kind);
-    name.ifPresent(one -> request.put("scope", one));
-    ItemPrinter plain =
-        context.isJsonOutput()
-            ? new ItemPrinter.Json(context)
-            : LegacyItemPrinter.forCountCommand(context);
-    ItemPrinter printer = EmptyResultNotice.withNoticeIfEmpty(context, kind, name, plain);
-    DaemonResponse response = context.sendRequest(request, printer::printItem);
-    printer.finish();
-    context.warnIfReplicaMayBeBehind(response);
-    return response.exitCode();
+    return new RecordListing(context, LegacyListingWriter::writeRecordCount)
+        .print(CliContext.newRequest("count"), kind, name);
   }
 }

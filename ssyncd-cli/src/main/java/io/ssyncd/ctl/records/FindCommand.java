@@ -60,7 +60,7 @@ public final class FindCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (response.exitCode() == ExitCode.NOT_FOUND) {
-      context.err().println("ssyncdctl: No record matches that key or address.");
+      context.printNotice("ssyncdctl: No record matches that key or address.");
     } else if (response.exitCode() == ExitCode.OK) {
       context.printUtf8(formatMatches(response.as(FindResponse.class)));
     }
@@ -71,7 +71,7 @@ public final class FindCommand extends BaseCommand {
     StringBuilder out = new StringBuilder();
     for (Match match : searchResponse.matches()) {
       out.append(out.length() == 0 ? "" : "\n");
-      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(match.record())));
+      out.append(WordWrapper.paragraph(RecordText.describeLocationAndKey(match.record())));
       out.append(WordWrapper.wrap("  ", "    ", RecordText.describeValue(match.record())));
       out.append(
           WordWrapper.wrap(
@@ -81,7 +81,7 @@ public final class FindCommand extends BaseCommand {
     for (Counter counter : searchResponse.counters()) {
       if (!heading.equals(RecordText.describeLocationAndKey(counter.record()))) {
         heading = RecordText.describeLocationAndKey(counter.record());
-        out.append(out.length() == 0 ? "" : "\n").append(WordWrapper.wrap("", "  ", heading));
+        out.append(out.length() == 0 ? "" : "\n").append(WordWrapper.paragraph(heading));
       }
       String count = "on " + counter.member() + ": " + RecordText.describeValue(counter.record());
       out.append(WordWrapper.wrap("  ", "    ", count));

@@ -69,12 +69,10 @@ public final class HistoryCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (response.exitCode() == ExitCode.NOT_FOUND) {
-      context
-          .err()
-          .println(
-              "ssyncdctl: No log entry matches that key or address. The Raft log begins at index "
-                  + response.as(HistoryResponse.class).log().from().orElse(0L)
-                  + ".");
+      context.printNotice(
+          "ssyncdctl: No log entry matches that key or address. The Raft log begins at index "
+              + response.as(HistoryResponse.class).log().from().orElse(0L)
+              + ".");
     } else if (response.exitCode() == ExitCode.OK) {
       context.printUtf8(formatHistory(response.as(HistoryResponse.class)));
     }
@@ -88,7 +86,7 @@ public final class HistoryCommand extends BaseCommand {
     out.append(" to ").append(log.to().orElse(0L)).append(".\n");
     for (RecordHistoryView record : searchResponse.records()) {
       out.append('\n');
-      out.append(WordWrapper.wrap("", "  ", RecordText.describeLocationAndKey(record.key())));
+      out.append(WordWrapper.paragraph(RecordText.describeLocationAndKey(record.key())));
       if (record.older() > 0) {
         out.append("  ")
             .append(record.older())

@@ -86,12 +86,10 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
       stopper.stop();
       boolean unused = closedLatch.await(FINAL_REPORT_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (IOException gone) {
-      context
-          .err()
-          .println(
-              "ssyncdctl: Lost the connection to the daemon ("
-                  + IoErrorText.describe(gone)
-                  + "). Showing its last progress report.");
+      context.printNotice(
+          "ssyncdctl: Lost the connection to the daemon ("
+              + IoErrorText.describe(gone)
+              + "). Showing its last progress report.");
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

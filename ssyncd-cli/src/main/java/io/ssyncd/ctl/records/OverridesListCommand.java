@@ -111,14 +111,12 @@ final class OverridesListCommand extends BaseCommand {
       if (hasItems) {
         printPage();
       } else {
-        context.err().println(selection.describeEmptyResult());
+        context.printNotice(selection.describeEmptyResult());
       }
       if (hasHiddenKeys) {
-        context
-            .err()
-            .println(
-                "ssyncdctl: The contents of maps are hidden. Root and the group in control.secrets"
-                    + " can show them with overrides list --reveal.");
+        context.printNotice(
+            "ssyncdctl: The contents of maps are hidden. Root and the group in control.secrets"
+                + " can show them with overrides list --reveal.");
       }
     }
   }

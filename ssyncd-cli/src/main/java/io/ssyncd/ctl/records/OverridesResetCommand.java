@@ -65,7 +65,7 @@ final class OverridesResetCommand extends BaseCommand {
     } else if (response.exitCode() == ExitCode.OK) {
       context.printUtf8((dryRun ? "would reset " : "reset ") + formatCounts(response) + "\n");
     } else {
-      context.err().println(selection.describeEmptyResult());
+      context.printNotice(selection.describeEmptyResult());
     }
     return response.exitCode();
   }

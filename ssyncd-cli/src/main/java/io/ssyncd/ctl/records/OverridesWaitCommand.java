@@ -174,7 +174,7 @@ final class OverridesWaitCommand extends BaseCommand {
       }
       progress.setDetail(detail);
       if (!progress.isVisible() && !detail.equals(printed) && System.nanoTime() - nextLine >= 0) {
-        context.err().println("Waiting for " + target + ": " + detail);
+        context.printNotice("Waiting for " + target + ": " + detail);
         printed = detail;
         nextLine = System.nanoTime() + LINE_INTERVAL.toNanos();
       }

@@ -1,6 +1,7 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.LegacyListingWriter;
 import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.ctl.args.FarmOrTableArgument;
 import io.ssyncd.ctl.args.RecordKindArgument;
@@ -79,19 +80,11 @@ public final class ShowCommand extends BaseCommand {
       }
       return response.exitCode();
     }
-    ObjectNode request = CliContext.newRequest("show").put("kind", kindOrMode);
+    ObjectNode request = CliContext.newRequest("show");
     if (reveal) {
       request.put("reveal", true);
     }
-    name.ifPresent(one -> request.put("scope", one));
-    ItemPrinter plain =
-        context.isJsonOutput()
-            ? new ItemPrinter.Json(context)
-            : LegacyItemPrinter.forShowCommand(context);
-    ItemPrinter printer = EmptyResultNotice.withNoticeIfEmpty(context, kindOrMode, name, plain);
-    DaemonResponse response = context.sendRequest(request, printer::printItem);
-    printer.finish();
-    context.warnIfReplicaMayBeBehind(response);
-    return response.exitCode();
+    return new RecordListing(context, LegacyListingWriter::writeRecord)
+        .print(request, kindOrMode, name);
   }
 }

@@ -94,12 +94,10 @@ public final class WriteCommand extends BaseCommand {
       WriteReportPrinter.print(response, kinds, context);
     }
     if (response.as(WriteResponse.class).lastKnown() && !lastKnown) {
-      context
-          .err()
-          .println(
-              "ssyncdctl: warning: There is no quorum, so the records come from this member's local"
-                  + " replica. To continue without the other member of the pair, restart this"
-                  + " daemon with ssyncd -M.");
+      context.printNotice(
+          "ssyncdctl: warning: There is no quorum, so the records come from this member's local"
+              + " replica. To continue without the other member of the pair, restart this"
+              + " daemon with ssyncd -M.");
     }
     return response.exitCode();
   }

@@ -37,7 +37,7 @@ final class WriteReportPrinter {
       formatLegacyResultLines(report, requestedRecordKinds, response.exitCode())
           .forEach(context::printInLegacyFormat);
     }
-    formatReport(report).forEach(context.err()::println);
+    formatReport(report).forEach(context::printNotice);
   }
 
   /**

@@ -88,7 +88,7 @@ final class NewClusterRestore {
       ObjectNode result = ResponseJson.write(SnapshotHeader.of(backup.header()));
       context.printJson(aside == null ? result : result.put("aside", aside.toString()));
     } else {
-      context.err().println(describeNextSteps(aside));
+      context.printNotice(describeNextSteps(aside));
     }
     return ExitCode.OK;
   }

@@ -32,7 +32,7 @@ final class SnapshotAbandonCommand extends BaseCommand {
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else if (!response.as(AbandonResponse.class).abandoned()) {
-      context.err().println("There is no unfinished restore to discard.");
+      context.printNotice("There is no unfinished restore to discard.");
     }
     return response.exitCode();
   }

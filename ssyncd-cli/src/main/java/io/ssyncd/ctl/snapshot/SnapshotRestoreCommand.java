@@ -115,21 +115,17 @@ final class SnapshotRestoreCommand extends BaseCommand {
       context.printJson(response.result());
     } else {
       RestoreResponse restored = response.as(RestoreResponse.class);
-      context
-          .err()
-          .println(
-              "restored "
-                  + SavedSnapshotFile.summarizeSnapshot(
-                      restored.header(), kind -> !kind.isOverride() || included.contains(kind))
-                  + "; records kept because they are newer than the file: "
-                  + restored.kept());
+      context.printNotice(
+          "restored "
+              + SavedSnapshotFile.summarizeSnapshot(
+                  restored.header(), kind -> !kind.isOverride() || included.contains(kind))
+              + "; records kept because they are newer than the file: "
+              + restored.kept());
       if (restored.skipped() > 0) {
-        context
-            .err()
-            .println(
-                "overrides in the file that were skipped because --include does not name their"
-                    + " kind: "
-                    + restored.skipped());
+        context.printNotice(
+            "overrides in the file that were skipped because --include does not name their"
+                + " kind: "
+                + restored.skipped());
       }
     }
     return response.exitCode();

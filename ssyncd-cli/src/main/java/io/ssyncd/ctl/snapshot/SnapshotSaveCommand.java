@@ -92,13 +92,11 @@ final class SnapshotSaveCommand extends BaseCommand {
       if (context.isJsonOutput()) {
         context.printJson(response.result());
       } else {
-        context
-            .err()
-            .println(
-                "saved "
-                    + SavedSnapshotFile.summarizeSnapshot(response.as(SaveResponse.class).header())
-                    + " to "
-                    + file);
+        context.printNotice(
+            "saved "
+                + SavedSnapshotFile.summarizeSnapshot(response.as(SaveResponse.class).header())
+                + " to "
+                + file);
       }
       return response.exitCode();
     } catch (IOException e) {

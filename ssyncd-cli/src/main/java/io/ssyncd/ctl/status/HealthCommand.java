@@ -59,7 +59,7 @@ public final class HealthCommand extends BaseCommand {
       } else {
         context.printLatin1(word + "\n");
       }
-      context.err().println("ssyncdctl: " + e.getMessage());
+      context.printNotice("ssyncdctl: " + e.getMessage());
       return exit;
     }
   }

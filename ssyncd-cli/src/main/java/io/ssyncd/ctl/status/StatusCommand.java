@@ -94,7 +94,7 @@ public final class StatusCommand extends BaseCommand {
       context.printJson(
           JsonNodeFactory.instance.objectNode().put("version", 1).put("error", e.errorCode()));
     } else {
-      context.err().println("ssyncdctl: " + e.getMessage());
+      context.printNotice("ssyncdctl: " + e.getMessage());
     }
     return exitCodeFor(e);
   }

@@ -129,11 +129,9 @@ public final class TopCommand extends BaseCommand {
         before = after;
       }
     } catch (IOException e) {
-      context
-          .err()
-          .println(
-              "ssyncdctl: Cannot control the terminal, so printing one report instead: "
-                  + e.getMessage());
+      context.printNotice(
+          "ssyncdctl: Cannot control the terminal, so printing one report instead: "
+              + e.getMessage());
       return printOnce(context);
     }
   }

@@ -29,14 +29,6 @@ public final class ColumnFormatter {
     return " ".repeat(width - displayWidth(fits)) + fits;
   }
 
-  /**
-   * Right-aligns a number in a field of the given width. A number that is too wide is rounded, such
-   * as to 1.2M.
-   */
-  static String alignRight(long number, int width) {
-    return alignRight(formatNumber(number, width), width);
-  }
-
   /** Escapes text and shortens it to the given width by replacing its middle with two dots. */
   public static String abbreviate(String text, int width) {
     String shown = TerminalEscaper.escape(text);

@@ -29,4 +29,14 @@ public record Terminal(
         fdNumbersAttachedToTerminal.contains("2"),
         !term.isEmpty() && !term.equals("dumb"));
   }
+
+  /**
+   * Returns whether standard output is a terminal that supports colours, and {@code NO_COLOR}
+   * (https://no-color.org) is unset or empty.
+   */
+  public boolean isColourEnabled(Map<String, String> environment) {
+    return stdoutIsTerminal
+        && supportsCursorMovement
+        && environment.getOrDefault("NO_COLOR", "").isEmpty();
+  }
 }

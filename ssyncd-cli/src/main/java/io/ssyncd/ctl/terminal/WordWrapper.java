@@ -6,6 +6,11 @@ import io.ssyncd.cli.TerminalEscaper;
 public final class WordWrapper {
   private WordWrapper() {}
 
+  /** Wraps text, and indents all lines but the first. */
+  public static String paragraph(String text) {
+    return wrap("", "  ", text);
+  }
+
   public static String wrap(String firstPrefix, String continuationPrefix, String text) {
     StringBuilder out = new StringBuilder();
     StringBuilder line = new StringBuilder(firstPrefix);

@@ -29,8 +29,8 @@ public final class DatasetText {
     StringBuilder out = new StringBuilder();
     if (dataset.live().isPresent()) {
       out.append(
-          WordWrapper.wrap(
-              "", "  ", formatHeadline(dataset) + formatNewestSnapshot(dataset.generations())));
+          WordWrapper.paragraph(
+              formatHeadline(dataset) + formatNewestSnapshot(dataset.generations())));
       if (!dataset.origin().isEmpty()) {
         out.append(WordWrapper.wrap("  ", "  ", dataset.origin()));
       }
@@ -39,9 +39,7 @@ public final class DatasetText {
       }
     } else {
       out.append(
-          WordWrapper.wrap(
-              "",
-              "  ",
+          WordWrapper.paragraph(
               formatHeadline(dataset)
                   + ". Move leadership to the host with the data. On that host, run:"));
       out.append(WordWrapper.wrap("  ", "  ", "ssyncdctl data start " + dataset.name()));
@@ -130,8 +128,8 @@ public final class DatasetText {
    * @param actionDescription the DESCRIPTION part, such as "the newest snapshot of the dataset is"
    */
   public static String formatSnapshotResult(DataSnapshotResponse result, String actionDescription) {
-    return WordWrapper.wrap(
-        "", "  ", result.set() + ": " + actionDescription + " " + result.generation());
+    return WordWrapper.paragraph(
+        result.set() + ": " + actionDescription + " " + result.generation());
   }
 
   public static String formatDropResult(DataDropResponse result) {

@@ -59,7 +59,7 @@ public final class DirectoryText {
   }
 
   private static String formatSet(DirectoryView set) {
-    StringBuilder out = new StringBuilder(WordWrapper.wrap("", "  ", formatSummary(set.summary())));
+    StringBuilder out = new StringBuilder(WordWrapper.paragraph(formatSummary(set.summary())));
     out.append(line("  Path       ", set.path()));
     out.append(
         labelled(
@@ -159,15 +159,14 @@ public final class DirectoryText {
    * @param action what the command did to them, such as "restored"
    */
   public static String formatResult(Result result, String noun, String action) {
-    return WordWrapper.wrap(
-            "", "  ", result.set() + ": " + count(result.count(), noun) + " " + action)
+    return WordWrapper.paragraph(result.set() + ": " + count(result.count(), noun) + " " + action)
         + formatProblems(result);
   }
 
   public static String formatRefill(Result result) {
     String fetching = "Missing files are being fetched; see ssyncdctl directories status.";
     return result.count() == 0
-        ? WordWrapper.wrap("", "  ", result.set() + ": " + fetching) + formatProblems(result)
+        ? WordWrapper.paragraph(result.set() + ": " + fetching) + formatProblems(result)
         : formatResult(result, "local change", "reverted. " + fetching);
   }
 

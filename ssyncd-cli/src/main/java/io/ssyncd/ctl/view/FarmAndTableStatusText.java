@@ -215,9 +215,7 @@ public final class FarmAndTableStatusText {
     for (IngestStatusView source : status.sources()) {
       if (source.notAdopted() > 0) {
         out.append(
-            WordWrapper.wrap(
-                "",
-                "  ",
+            WordWrapper.paragraph(
                 ReplicationRates.formatRowLabel(source)
                     + ": "
                     + source.notAdopted()
@@ -264,9 +262,7 @@ public final class FarmAndTableStatusText {
     for (LocalWriteStatus sink : status.sinks()) {
       if (sink.lastError().isPresent()) {
         out.append(
-            WordWrapper.wrap(
-                "",
-                "  ",
+            WordWrapper.paragraph(
                 "Writing "
                     + formatFarmOrTableName(sink)
                     + " has failed since "

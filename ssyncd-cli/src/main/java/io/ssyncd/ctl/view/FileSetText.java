@@ -24,7 +24,7 @@ public final class FileSetText {
     StringBuilder out = new StringBuilder();
     for (FileSetStatusView set : status.sets()) {
       out.append(out.length() == 0 ? "" : "\n");
-      out.append(WordWrapper.wrap("", "  ", formatHeadline(set)));
+      out.append(WordWrapper.paragraph(formatHeadline(set)));
       if (set.coming().isPresent()) {
         FileSetVersionView pending = set.coming().get();
         out.append(
@@ -101,9 +101,7 @@ public final class FileSetText {
     String version = "version " + result.published().number() + " of " + result.set();
     String reason = result.published().why().orElse("");
     String because = reason.isEmpty() ? "" : ": " + reason.replaceFirst("\\.$", "");
-    return WordWrapper.wrap(
-        "",
-        "  ",
+    return WordWrapper.paragraph(
         switch (result.result()) {
           case "live" -> "Published: " + version + " is in use on all reachable members.";
           case "unchanged" ->
@@ -129,9 +127,7 @@ public final class FileSetText {
       int count = member.copies();
       String copies = member.name() + ": " + count + (count == 1 ? " copy" : " copies");
       out.append(
-          WordWrapper.wrap(
-              "",
-              "  ",
+          WordWrapper.paragraph(
               member.error().isPresent()
                   ? copies + " NOT dismissed: " + member.error().get()
                   : copies
@@ -139,7 +135,7 @@ public final class FileSetText {
                       + " the oldest copies"));
     }
     return out.isEmpty()
-        ? WordWrapper.wrap("", "  ", "No member reports conflict copies of " + result.set() + ".")
+        ? WordWrapper.paragraph("No member reports conflict copies of " + result.set() + ".")
         : out.toString();
   }
 

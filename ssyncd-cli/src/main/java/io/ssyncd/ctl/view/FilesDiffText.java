@@ -19,9 +19,7 @@ public final class FilesDiffText {
       return formatDiffsOfChangedFiles(diff);
     }
     String withheld =
-        WordWrapper.wrap(
-            "",
-            "  ",
+        WordWrapper.paragraph(
             "These files were not compared, because this host cannot replicate them: "
                 + diff.withheld().get());
     return diff.files().isEmpty() ? withheld : formatDiffsOfChangedFiles(diff) + "\n" + withheld;
@@ -39,7 +37,7 @@ public final class FilesDiffText {
         .append(baseline.isEmpty() ? "(no version has been published)" : formatBaseline(baseline));
     out.append("\n+ this host\n");
     for (FileDiff file : diff.files()) {
-      out.append('\n').append(WordWrapper.wrap("", "  ", formatFileHeadline(file)));
+      out.append('\n').append(WordWrapper.paragraph(formatFileHeadline(file)));
       for (String line : file.content().lines().orElse(List.of())) {
         // Diff lines are neither wrapped nor truncated, so that they can be copied.
         out.append(TerminalEscaper.escape(line.replace("\t", "    "))).append('\n');

@@ -58,9 +58,7 @@ public final class StatusText {
       StatusResponse status, int exitCode, Instant now, int maxRows, Verbosity verbosity) {
     boolean verbose = verbosity == Verbosity.VERBOSE;
     StatusText text = new StatusText(status, now, maxRows);
-    text.out
-        .append(WordWrapper.wrap("", "  ", StatusHeadline.format(status, exitCode)))
-        .append('\n');
+    text.out.append(WordWrapper.paragraph(StatusHeadline.format(status, exitCode))).append('\n');
     text.appendSummary();
     if (verbose) {
       text.appendRaftAndKeepalivedDetails();
@@ -330,14 +328,14 @@ public final class StatusText {
                   ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.paused().get()
                   : lag + ".");
       if (paused || verbose) {
-        out.append(WordWrapper.wrap("", "  ", text));
+        out.append(WordWrapper.paragraph(text));
       }
     }
   }
 
   private void appendExpectedFailoverImpacts() {
     List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
-    costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.wrap("", "  ", cost)));
+    costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.paragraph(cost)));
     if (costs.size() > maxRows) {
       out.append("and ")
           .append(costs.size() - maxRows)

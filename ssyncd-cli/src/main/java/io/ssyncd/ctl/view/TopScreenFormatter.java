@@ -242,7 +242,7 @@ public final class TopScreenFormatter {
             backend.hasListenerPort() ? Long.toString(backend.listenerPort()) : "-",
             !backend.hasService()
                 ? ""
-                : SessionLocationText.isServiceConfiguredLocally(backend)
+                : backend.isServiceConfiguredLocally()
                     ? SessionLocationText.serviceLabel(backend)
                     : "not on this host",
             SessionLocationText.backendLabel(backend),

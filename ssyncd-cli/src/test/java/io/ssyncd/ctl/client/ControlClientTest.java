@@ -103,6 +103,8 @@ class ControlClientTest {
   private static ControlException failure(Path path) {
     return catchThrowableOfType(
         ControlException.class,
-        () -> ControlClient.sendRequest(path, CliContext.newRequest("status"), SHORT, item -> {}));
+        () ->
+            ControlClient.sendRequest(
+                path, CliContext.newRequest("status"), SHORT, null, item -> {}));
   }
 }

@@ -16,11 +16,11 @@ class ColumnFormatterTest {
 
   @Test
   void roundsNumberOnlyIfWiderThanColumn() {
-    assertThat(ColumnFormatter.alignRight(2_000_000, 7)).isEqualTo("2000000");
-    assertThat(ColumnFormatter.alignRight(12_345_678, 7)).isEqualTo(" 12.35M");
-    assertThat(ColumnFormatter.alignRight(12_345_678_901L, 5)).isEqualTo("12.3G");
-    assertThat(ColumnFormatter.alignRight(Long.MAX_VALUE, 5)).isEqualTo("9.22E");
-    assertThat(ColumnFormatter.alignRight(999_999, 5)).isEqualTo("1000K");
+    assertThat(ColumnFormatter.formatNumber(2_000_000, 7)).isEqualTo("2000000");
+    assertThat(ColumnFormatter.formatNumber(12_345_678, 7)).isEqualTo("12.35M");
+    assertThat(ColumnFormatter.formatNumber(12_345_678_901L, 5)).isEqualTo("12.3G");
+    assertThat(ColumnFormatter.formatNumber(Long.MAX_VALUE, 5)).isEqualTo("9.22E");
+    assertThat(ColumnFormatter.formatNumber(999_999, 5)).isEqualTo("1000K");
   }
 
   @Test

@@ -23,6 +23,6 @@ class TerminalColoursTest {
   }
 
   private static boolean isColourEnabled(String streams, Map<String, String> environment) {
-    return TerminalColours.isColourEnabled(Terminal.parse(streams, environment), environment);
+    return Terminal.parse(streams, environment).isColourEnabled(environment);
   }
 }
