@@ -4,7 +4,7 @@ import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.UsageErrorHandler;
 import io.ssyncd.daemon.check.HostRequirementsCheck;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.data.DatasetServiceFactory;
+import io.ssyncd.daemon.data.DatasetControlAndMonitoring;
 import io.ssyncd.daemon.pair.DetachedDaemonLauncher;
 import io.ssyncd.daemon.pair.PairModeOptions;
 import io.ssyncd.daemon.pair.PairModeStartup;
@@ -244,7 +244,7 @@ public final class Main implements Callable<Integer> {
     if (check) {
       List<String> hostProblems =
           settings.data().isPresent()
-              ? DatasetServiceFactory.findHostProblems(settings)
+              ? DatasetControlAndMonitoring.findHostProblems(settings)
               : List.of();
       if (!hostProblems.isEmpty()) {
         hostProblems.forEach(reason -> printError(file + ": " + reason));

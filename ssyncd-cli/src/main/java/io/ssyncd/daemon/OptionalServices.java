@@ -3,11 +3,9 @@ package io.ssyncd.daemon;
 import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
-import io.ssyncd.daemon.data.DatasetServiceFactory;
-import io.ssyncd.daemon.data.DatasetsNotConfiguredHandler;
+import io.ssyncd.daemon.data.DatasetControlAndMonitoring;
 import io.ssyncd.daemon.directories.DirectoryControlAndMonitoring;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
-import io.ssyncd.daemon.files.FileSetsNotConfiguredHandler;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.data.stream.DataPort;
@@ -38,7 +36,7 @@ final class OptionalServices implements AutoCloseable {
         parts.add(DirectoryControlAndMonitoring.create(settings, port, services::add));
       }
       if (settings.data().isPresent()) {
-        parts.add(DatasetServiceFactory.create(settings, port, hooks, services::add));
+        parts.add(DatasetControlAndMonitoring.create(settings, port, hooks, services::add));
       }
     }
   }
@@ -57,8 +55,8 @@ final class OptionalServices implements AutoCloseable {
    */
   Map<String, ControlHandler> controlHandlers() {
     Map<String, ControlHandler> handlers =
-        new TreeMap<>(FileSetsNotConfiguredHandler.handlersByName());
-    handlers.putAll(DatasetsNotConfiguredHandler.handlersByName());
+        new TreeMap<>(FileSetControlAndMonitoring.notConfiguredHandlers());
+    handlers.putAll(DatasetControlAndMonitoring.notConfiguredHandlers());
     handlers.putAll(DirectoryControlAndMonitoring.notConfiguredHandlers());
     parts.forEach(part -> handlers.putAll(part.controlHandlers()));
     return handlers;

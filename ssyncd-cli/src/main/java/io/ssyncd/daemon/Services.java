@@ -1,6 +1,6 @@
 package io.ssyncd.daemon;
 
-import io.ssyncd.daemon.files.FileSetServiceFactory;
+import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.node.ClusterService;
 import java.util.List;
@@ -17,7 +17,9 @@ public final class Services {
       new CopyOnWriteArrayList<>(
           List.of(
               settings ->
-                  settings.files().map(sets -> FileSetServiceFactory.create(settings, sets))));
+                  settings
+                      .files()
+                      .map(sets -> FileSetControlAndMonitoring.createService(settings, sets))));
 
   private Services() {}
 

@@ -15,7 +15,6 @@ import io.ssyncd.daemon.control.cluster.WaitForLeaderHandler;
 import io.ssyncd.daemon.control.records.ClearHandler;
 import io.ssyncd.daemon.control.records.FindAndHistoryHandlers;
 import io.ssyncd.daemon.control.records.OverrideHandlers;
-import io.ssyncd.daemon.control.records.PairModeWriteHandler;
 import io.ssyncd.daemon.control.records.PurgeHandler;
 import io.ssyncd.daemon.control.records.RecordQueryHandlers;
 import io.ssyncd.daemon.control.records.ReplicationStartStopHandlers;
@@ -72,7 +71,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(Map.of("clear", new ClearHandler(node)));
     register(Map.of("purge", new PurgeHandler(node)));
     register(new OverrideHandlers(node).handlersByName());
-    register(Map.of("write", new WriteHandler(node)));
+    register(Map.of("write", new WriteHandler(node, /* pairMode= */ false)));
     register(new SnapshotHandlers(node).handlersByName());
     register(new HandoverHandlers(node, extraHandoverTime, quit).handlersByName());
     register(new FindAndHistoryHandlers(node).handlersByCommand());
@@ -84,7 +83,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
    */
   public static ControlDispatcher forPairMode(SyncNode node, Runnable stopDaemon) {
     ControlDispatcher dispatcher = new ControlDispatcher(node, stopDaemon);
-    dispatcher.byName.put("write", new PairModeWriteHandler(node));
+    dispatcher.byName.put("write", new WriteHandler(node, /* pairMode= */ true));
     for (String name : Set.of("mode", "show", "count")) {
       dispatcher.byName.computeIfPresent(
           name, (same, handler) -> new WaitForLeaderHandler(node, handler));

@@ -4,7 +4,6 @@ import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.cli.response.DirectoryStatusResponse.DirectorySummary;
 import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
-import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.DirectoryMetricsCollector;
 import io.ssyncd.daemon.settings.Settings;
@@ -16,8 +15,6 @@ import io.ssyncd.node.Warning;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** Provides the daemon's control commands, metrics, status and warnings for shared directories. */
 public final class DirectoryControlAndMonitoring implements OptionalServiceControl {
@@ -50,13 +47,9 @@ public final class DirectoryControlAndMonitoring implements OptionalServiceContr
 
   /** Returns the handlers of a daemon without shared directories, which respond with an error. */
   public static Map<String, ControlHandler> notConfiguredHandlers() {
-    ControlHandler none =
-        (request, reply) ->
-            reply.sendError(
-                ExitCode.CONFIGURATION,
-                "no shared directories are configured. Add ssyncd.directories.sets.NAME { path ="
-                    + " ... } on all members, and restart them one at a time");
-    return Stream.of(
+    return OptionalServiceControl.notConfigured(
+        "directories",
+        List.of(
             "status",
             "conflicts",
             "trash",
@@ -65,8 +58,9 @@ public final class DirectoryControlAndMonitoring implements OptionalServiceContr
             "restore",
             "refill",
             "confirm",
-            "verify")
-        .collect(Collectors.toMap(verb -> "directories-" + verb, verb -> none));
+            "verify"),
+        "no shared directories are configured. Add ssyncd.directories.sets.NAME { path ="
+            + " ... } on all members, and restart them one at a time");
   }
 
   @Override

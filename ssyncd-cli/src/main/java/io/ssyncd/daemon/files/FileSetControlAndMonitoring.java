@@ -6,18 +6,27 @@ import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.metrics.FileSetMetricsCollector;
+import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSets;
+import io.ssyncd.files.cluster.FileSetClusterService;
+import io.ssyncd.files.tree.DiskBlobStore;
+import io.ssyncd.files.tree.DiskFileSetTree;
+import io.ssyncd.log.LogConfig;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Provides the daemon's control commands, metrics, status and warnings for file sets. */
 public final class FileSetControlAndMonitoring implements OptionalServiceControl {
+  private static final Logger log = LoggerFactory.getLogger(FileSetControlAndMonitoring.class);
+
   private final FileSets sets;
   private final SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
 
@@ -28,6 +37,28 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
    */
   FileSetControlAndMonitoring(FileSets sets) {
     this.sets = sets;
+  }
+
+  /**
+   * Creates the file set service without starting it. This method does not write to the disk,
+   * because another daemon may still own the data directory. Every member runs the service, even a
+   * member that stores no file set.
+   */
+  public static ClusterService createService(Settings settings, List<FileSet> sets) {
+    LogConfig cluster = settings.node().log();
+    List<FileSet> held =
+        sets.stream()
+            .filter(set -> set.isReplicatedTo(cluster.member(), cluster.self().witness()))
+            .toList();
+    SystemdSandboxCheck sandbox = SystemdSandboxCheck.forCurrentProcess();
+    held.forEach(
+        set ->
+            sandbox.checkForMissingPrivileges(set).ifPresent(each -> log.warn("{}", each.text())));
+    Path directory = settings.node().dataDirectory().resolve("files");
+    DiskBlobStore blobs =
+        new DiskBlobStore(directory.resolve("blobs"), 2 * settings.minFreeBytes());
+    return new FileSetClusterService(
+        held, set -> new DiskFileSetTree(set, blobs), blobs, directory);
   }
 
   /**
@@ -49,15 +80,18 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
                             + " file sets")));
   }
 
+  /** Returns the handlers of a daemon without file sets, which respond with an error. */
+  public static Map<String, ControlHandler> notConfiguredHandlers() {
+    return OptionalServiceControl.notConfigured(
+        "files",
+        List.of("status", "history", "diff", "write", "dismiss", "restore"),
+        "no file sets are configured. Add ssyncd.files.sets.NAME { path = ... } on all members, and"
+            + " restart them one at a time");
+  }
+
   @Override
   public Map<String, ControlHandler> controlHandlers() {
-    Map<String, ControlHandler> all =
-        new TreeMap<>(new FileSetPublishHandlers(sets).handlersByName());
-    all.put("files-status", new FileSetStatusHandler(sets));
-    all.put("files-history", new FileSetHistoryHandler(sets));
-    all.put("files-diff", new FileSetDiffHandler(sets));
-    all.put("files-dismiss", new DismissFileConflictsHandler(sets));
-    return all;
+    return new FileSetHandlers(sets).handlersByName();
   }
 
   @Override

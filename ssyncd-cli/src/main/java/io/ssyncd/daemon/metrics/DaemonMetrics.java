@@ -25,8 +25,7 @@ public final class DaemonMetrics {
             "ssyncd_log_events",
             "Events in the Raft log (log_*) and on the connections between members (net_*), by"
                 + " type.",
-            counts.entrySet().stream()
-                .map(count -> new Point(count.getValue(), Labels.of("event", count.getKey()))))
+            MetricsBuilder.pointsBy("event", counts))
         .build();
   }
 

@@ -51,8 +51,7 @@ public final class FileSetMetricsCollector implements MultiCollector {
             "Number of unresolved conflict copies on this member. A conflict copy saves local edits"
                 + " that another version of the file set overwrote. Publishing or dismissing the"
                 + " copy resolves it.",
-            sets.conflictCopyCounts().entrySet().stream()
-                .map(set -> new Point(set.getValue(), Labels.of("set", set.getKey()))))
+            MetricsBuilder.pointsBy("set", sets.conflictCopyCounts()))
         .gauge(
             "ssyncd_files_withheld",
             "Files and directories in the file set that this member cannot publish to the other"

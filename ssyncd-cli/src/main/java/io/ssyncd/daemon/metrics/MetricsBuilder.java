@@ -7,30 +7,37 @@ import io.prometheus.metrics.model.snapshots.GaugeSnapshot.GaugeDataPointSnapsho
 import io.prometheus.metrics.model.snapshots.Labels;
 import io.prometheus.metrics.model.snapshots.MetricSnapshots;
 import io.ssyncd.session.Feed;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /**
  * Builds the metrics of one Prometheus scrape. Dashboards and alerts depend on the metric names and
  * labels.
  */
-final class MetricsBuilder {
+public final class MetricsBuilder {
   private final MetricSnapshots.Builder all = MetricSnapshots.builder();
 
-  record Point(double value, Labels labels) {
+  public record Point(double value, Labels labels) {
     Point(double value, Feed feed) {
       this(value, MetricsBuilder.labelsOf(feed));
     }
+  }
+
+  /** Returns one point for each count, with its key as the value of the label. */
+  public static Stream<Point> pointsBy(String label, Map<String, ? extends Number> counts) {
+    return counts.entrySet().stream()
+        .map(each -> new Point(each.getValue().doubleValue(), Labels.of(label, each.getKey())));
   }
 
   static Labels labelsOf(Feed feed) {
     return Labels.of("kind", feed.kind().word(), "feed", feed.name());
   }
 
-  MetricsBuilder gauge(String name, String help, double value) {
+  public MetricsBuilder gauge(String name, String help, double value) {
     return gauge(name, help, Stream.of(new Point(value, Labels.EMPTY)));
   }
 
-  MetricsBuilder gauge(String name, String help, Stream<Point> points) {
+  public MetricsBuilder gauge(String name, String help, Stream<Point> points) {
     GaugeSnapshot.Builder gauge = GaugeSnapshot.builder().name(name).help(help);
     points.forEach(
         point ->
@@ -44,7 +51,7 @@ final class MetricsBuilder {
   }
 
   /** The Prometheus client appends {@code _total} to the name. */
-  MetricsBuilder counter(String name, String help, Stream<Point> points) {
+  public MetricsBuilder counter(String name, String help, Stream<Point> points) {
     CounterSnapshot.Builder counter = CounterSnapshot.builder().name(name).help(help);
     points.forEach(
         point ->
@@ -57,7 +64,7 @@ final class MetricsBuilder {
     return this;
   }
 
-  MetricSnapshots build() {
+  public MetricSnapshots build() {
     return all.build();
   }
 }

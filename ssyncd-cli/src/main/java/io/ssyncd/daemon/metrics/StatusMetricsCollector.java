@@ -100,11 +100,10 @@ final class StatusMetricsCollector implements MultiCollector {
     all.gauge(
         "ssyncd_warning",
         "Number of active warnings by code. See docs/reference/warnings.md.",
-        now.warnings().stream()
-            .collect(Collectors.groupingBy(Warning::code, TreeMap::new, Collectors.counting()))
-            .entrySet()
-            .stream()
-            .map(e -> new Point(e.getValue(), Labels.of("code", e.getKey()))));
+        MetricsBuilder.pointsBy(
+            "code",
+            now.warnings().stream()
+                .collect(Collectors.groupingBy(Warning::code, Collectors.counting()))));
     all.gauge(
         "ssyncd_warning_details",
         "Number of active warnings by code, severity, member and affected item (label 'subject'),"
@@ -121,7 +120,6 @@ final class StatusMetricsCollector implements MultiCollector {
     addReadinessMetrics(now, all);
     addProbeMetrics(now.probes(), all);
     addIngestMetrics(now, all);
-    addRecordsExcludedFromReplicationGauge(now, all);
     addRecordKindSpecificMetrics(now.feeds(), all);
     addRecordWriteMetrics(now, all);
     addQueueMetrics(now, all);
@@ -206,10 +204,6 @@ final class StatusMetricsCollector implements MultiCollector {
         "ssyncd_feed_malformed",
         "Messages from a proxy, or rows from the kernel, that could not be parsed.",
         status.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
-  }
-
-  private static void addRecordsExcludedFromReplicationGauge(
-      NodeStatus status, MetricsBuilder builder) {
     builder.gauge(
         "ssyncd_feed_not_adopted",
         "Records that were already in the proxy or the kernel when this member became leader, and"

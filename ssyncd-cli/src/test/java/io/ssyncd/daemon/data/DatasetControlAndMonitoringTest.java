@@ -202,9 +202,12 @@ class DatasetControlAndMonitoringTest {
 
   @Test
   void dataCommandsReportConfigurationErrorWithoutDataSection() throws Exception {
-    assertThat(DatasetsNotConfiguredHandler.handlersByName()).containsOnlyKeys(handlers.keySet());
+    assertThat(DatasetControlAndMonitoring.notConfiguredHandlers())
+        .containsOnlyKeys(handlers.keySet());
     RecordingReply reply = new RecordingReply();
-    new DatasetsNotConfiguredHandler().handle(json("{}"), reply);
+    DatasetControlAndMonitoring.notConfiguredHandlers()
+        .get("data-status")
+        .handle(json("{}"), reply);
     assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
   }
 

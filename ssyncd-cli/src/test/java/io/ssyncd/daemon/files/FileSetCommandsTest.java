@@ -370,10 +370,12 @@ class FileSetCommandsTest {
 
   @Test
   void errorNamesRequiredSettingWhenNoFileSetIsConfigured() throws Exception {
-    assertThat(FileSetsNotConfiguredHandler.handlersByName())
+    assertThat(FileSetControlAndMonitoring.notConfiguredHandlers())
         .containsOnlyKeys(part.controlHandlers().keySet());
     RecordingReply reply = new RecordingReply(VIEWER);
-    FileSetsNotConfiguredHandler.handlersByName().get("files-status").handle(request(), reply);
+    FileSetControlAndMonitoring.notConfiguredHandlers()
+        .get("files-status")
+        .handle(request(), reply);
     assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
     assertThat(reply.error).contains("ssyncd.files.sets.NAME");
   }

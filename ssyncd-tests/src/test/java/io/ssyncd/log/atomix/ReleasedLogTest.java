@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.daemon.files.FileSetServiceFactory;
+import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.data.DatasetApplicationLifecycle;
@@ -141,7 +141,7 @@ class ReleasedLogTest {
    * applying entries touches no disk.
    */
   private static SessionTable emptyTable(Settings settings) {
-    ClusterService files = FileSetServiceFactory.create(settings, List.of());
+    ClusterService files = FileSetControlAndMonitoring.createService(settings, List.of());
     ClusterService data =
         new DatasetClusterService(
             settings.data().orElseThrow(),

@@ -27,9 +27,6 @@ record ChangeFilter(
     Set<String> operations) {
   private static final Set<String> OPERATIONS = Set.of("put", "delete", "clear", "restored");
 
-  static final ChangeFilter ALL =
-      new ChangeFilter(Optional.empty(), Optional.empty(), Optional.empty(), Set.of());
-
   /**
    * Builds a filter from the request fields {@code kind}, {@code scope}, {@code who} and {@code
    * ops}.
@@ -78,15 +75,8 @@ record ChangeFilter(
     return matchesOperation(operation) && matchesKindAndName(changedKind, farmOrTableName);
   }
 
-  /**
-   * Returns whether a change that affects all records, such as a snapshot restore, matches this
-   * filter.
-   */
-  boolean matchesGlobalChange(String operation) {
-    return matchesOperation(operation);
-  }
-
-  private boolean matchesOperation(String operation) {
+  /** This alone decides about a change that affects all records, such as a snapshot restore. */
+  boolean matchesOperation(String operation) {
     return operations.isEmpty() || operations.contains(operation);
   }
 

@@ -117,9 +117,7 @@ public final class SnapshotHandlers {
               RestoreResponse.countSkippedOverrides(report.saved(), included)));
     } catch (IllegalArgumentException e) {
       drainBodyAndSendError(body, reply, ExitCode.USAGE, e);
-    } catch (UnusableSnapshotException e) {
-      drainBodyAndSendError(body, reply, ExitCode.REFUSED, e);
-    } catch (RestoreRefusedException e) {
+    } catch (UnusableSnapshotException | RestoreRefusedException e) {
       drainBodyAndSendError(body, reply, ExitCode.REFUSED, e);
     } catch (LogUnavailableException e) {
       drainBodyAndSendError(body, reply, ExitCode.TRY_AGAIN, e);

@@ -188,7 +188,7 @@ final class WatchCommandStream implements TableListener {
 
   private List<Change> findChanges(QueuedStateChange queuedChange) {
     if (queuedChange.isSnapshotRestore()) {
-      return filter.matchesGlobalChange("restored")
+      return filter.matchesOperation("restored")
           ? List.of(new Change("restored", JSON.objectNode()))
           : List.of();
     }

@@ -23,11 +23,15 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
+import java.util.Set;
 import java.util.UUID;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
 public class WatchCommandStreamTest {
+  private static final ChangeFilter ALL =
+      new ChangeFilter(Optional.empty(), Optional.empty(), Optional.empty(), Set.of());
   private static final HttpKey KEY = new HttpKey("f1", 1, 2, Bytes.utf8("client"));
   private static final HttpSession SESSION =
       new HttpSession(KEY, 3, Bytes.utf8("10.0.0.1"), 1_700_000_000_000L);
@@ -35,7 +39,7 @@ public class WatchCommandStreamTest {
   private static final Predicate<SessionKey> GONE = key -> false;
 
   private final WatchCommandStream watch =
-      new WatchCommandStream(ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> false), GONE);
+      new WatchCommandStream(ALL, FakeLocalRecordView.redactor(key -> false), GONE);
 
   @Test
   void streamsChangesInLogOrderWithTheirIndex() {
@@ -71,7 +75,7 @@ public class WatchCommandStreamTest {
   @Test
   void changeStreamHidesSecretSessionKeys() {
     WatchCommandStream masking =
-        new WatchCommandStream(ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> true), GONE);
+        new WatchCommandStream(ALL, FakeLocalRecordView.redactor(key -> true), GONE);
     masking.applied(8, batch(new Mutation.Put(SESSION), new Mutation.Delete(KEY)), Outcome.APPLIED);
 
     assertThat(items(masking, 7, 3))
@@ -84,8 +88,7 @@ public class WatchCommandStreamTest {
   @Test
   void omitsDeleteEventIfSessionWasOnlyRekeyed() {
     WatchCommandStream labels =
-        new WatchCommandStream(
-            ChangeFilter.ALL, FakeLocalRecordView.redactor(key -> false), KEY::equals);
+        new WatchCommandStream(ALL, FakeLocalRecordView.redactor(key -> false), KEY::equals);
     HttpKey other = new HttpKey("f1", 1, 2, Bytes.utf8("other"));
     labels.applied(8, batch(new Mutation.Delete(KEY)), Outcome.APPLIED);
     labels.applied(9, batch(new Mutation.Delete(other)), Outcome.APPLIED);

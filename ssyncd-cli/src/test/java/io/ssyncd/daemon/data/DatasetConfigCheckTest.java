@@ -12,7 +12,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Tests {@code ssyncd --check} on a host that lacks the file system of a configured dataset. */
-class DatasetServiceFactoryTest {
+class DatasetConfigCheckTest {
   @TempDir Path dir;
 
   @ParameterizedTest
