@@ -41,20 +41,6 @@ public record FileSet(
     only = List.copyOf(only);
   }
 
-  /** Creates a file set that covers the entire directory. */
-  public FileSet(
-      String name,
-      Path path,
-      List<String> members,
-      List<String> check,
-      List<String> reload,
-      boolean auto,
-      List<String> exclude,
-      Duration settle,
-      int keep) {
-    this(name, path, members, check, reload, auto, exclude, settle, keep, List.of());
-  }
-
   public boolean isReplicatedTo(String member, boolean isWitness) {
     return members.isEmpty() ? !isWitness : members.contains(member);
   }

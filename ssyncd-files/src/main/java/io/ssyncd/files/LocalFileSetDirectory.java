@@ -133,15 +133,6 @@ public interface LocalFileSetDirectory extends AutoCloseable {
       throws IOException, FileSetRefusedException;
 
   /**
-   * Writes a version to a staging directory and validates it with the file set's check command,
-   * without reporting progress.
-   */
-  default void stageAndCheckVersion(long version, Manifest next)
-      throws IOException, FileSetRefusedException {
-    stageAndCheckVersion(version, next, progress -> {});
-  }
-
-  /**
    * Installs a staged version in the directory that the service uses. Local edits that would be
    * overwritten are first saved as conflict copies, see {@link #listOverwrittenLocalEdits}.
    *
@@ -173,20 +164,6 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    */
   void saveRolledBackChangesAsConflictCopies(
       long version, Manifest rolledBack, Manifest manifestBeforeChanges) throws IOException;
-
-  /**
-   * Installs a staged version in the directory that the service uses, and keeps the local edits
-   * that do not conflict with it.
-   *
-   * @return whether an overwritten local edit was backed up
-   */
-  default boolean installVersionMergingLocalEdits(long version, Manifest next) throws IOException {
-    return installVersion(
-        version,
-        next,
-        OverwrittenLocalEdit.OverwriteCause.CONFLICT,
-        /* backUpReplacedVersion= */ false);
-  }
 
   /**
    * Tries to complete an interrupted installation of a version. If the attempt fails, {@link

@@ -50,7 +50,16 @@ final class FakeFileSets implements FileSets {
   FakeFileSets(Path path) {
     set =
         new FileSet(
-            "web", path, List.of(), List.of(), List.of(), true, List.of(), Duration.ZERO, 10);
+            "web",
+            path,
+            List.of(),
+            List.of(),
+            List.of(),
+            true,
+            List.of(),
+            Duration.ZERO,
+            10,
+            List.of());
   }
 
   static FileSetVersion version(

@@ -356,7 +356,8 @@ class FileSetCommandsTest {
             false,
             List.of("x"),
             Duration.ofSeconds(2),
-            3);
+            3,
+            List.of());
     part.applyReloadedFileSetSettings(before, List.of(next));
     assertThat(sets.set.path()).isEqualTo(before.path());
     assertThat(sets.set.members()).isEqualTo(before.members());

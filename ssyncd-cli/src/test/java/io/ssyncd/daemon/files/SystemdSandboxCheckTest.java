@@ -25,7 +25,16 @@ class SystemdSandboxCheckTest {
 
   private static FileSet set(Path path, List<String> check) {
     return new FileSet(
-        "web", path, List.of(), check, List.of(), true, List.of(), Duration.ofSeconds(1), 10);
+        "web",
+        path,
+        List.of(),
+        check,
+        List.of(),
+        true,
+        List.of(),
+        Duration.ofSeconds(1),
+        10,
+        List.of());
   }
 
   @Test

@@ -33,7 +33,8 @@ class FileSetMetricsCollectorTest {
           true,
           List.of(),
           Duration.ofSeconds(1),
-          10);
+          10,
+          List.of());
 
   private static FileSetStatus status() {
     Hash hash = Hash.of(new byte[0]);

@@ -119,7 +119,8 @@ class FilesSectionTest {
                 true,
                 List.of(),
                 Duration.ofSeconds(1),
-                10));
+                10,
+                List.of()));
   }
 
   @ParameterizedTest

@@ -340,7 +340,8 @@ class ReleasedSettingsTest {
                 false,
                 List.of("*.state", "cache/"),
                 Duration.ofMillis(230),
-                13));
+                13,
+                List.of()));
     List<String> unreplicated = release.equals("1.0.0") ? List.of() : List.of("cache");
     assertThat(settings.data())
         .contains(

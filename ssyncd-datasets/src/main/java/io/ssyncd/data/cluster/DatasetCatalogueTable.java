@@ -1,13 +1,17 @@
 package io.ssyncd.data.cluster;
 
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.UnsupportedEntryException;
 import java.io.DataInput;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.UUID;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,14 +29,19 @@ import org.jspecify.annotations.Nullable;
  *       each dataset.
  * </ul>
  */
-final class DatasetCatalogueTable {
+final class DatasetCatalogueTable implements StateMachine {
   /**
    * The maximum number of datasets for which replication was ever started. A dataset still counts
    * after it has been removed from the configuration.
    */
   static final int MAX_DATASETS = 255;
 
+  private final LongSupplier leaderEpoch;
   private volatile SortedMap<String, DatasetCatalogue> catalogues = new TreeMap<>();
+
+  DatasetCatalogueTable(LongSupplier leaderEpoch) {
+    this.leaderEpoch = leaderEpoch;
+  }
 
   /**
    * Returns a dataset's replicated metadata (its snapshots, replicas and writable member), or null
@@ -52,7 +61,9 @@ final class DatasetCatalogueTable {
         });
   }
 
-  Outcome apply(byte[] entry, long epoch) {
+  @Override
+  public Outcome apply(long index, byte[] entry) {
+    long epoch = leaderEpoch.getAsLong();
     if (entry.length > 0 && (entry[0] & 0xFF) > DatasetCodec.FORMAT) {
       throw new UnsupportedEntryException(
           "a Raft log entry for a dataset has the unsupported format " + (entry[0] & 0xFF));
@@ -93,8 +104,14 @@ final class DatasetCatalogueTable {
         });
   }
 
-  void restore(byte[] snapshot) throws IOException {
-    DataInput in = DatasetCodec.openMessageForReading(snapshot);
+  @Override
+  public void writeSnapshot(OutputStream to) throws IOException {
+    to.write(encodeForRaftSnapshot());
+  }
+
+  @Override
+  public void readSnapshot(InputStream from) throws IOException {
+    DataInput in = DatasetCodec.openMessageForReading(from.readAllBytes());
     SortedMap<String, DatasetCatalogue> read = new TreeMap<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {
       read.put(in.readUTF(), DatasetCodec.readCatalogue(in));
@@ -102,7 +119,8 @@ final class DatasetCatalogueTable {
     catalogues = read;
   }
 
-  long digestOfAllCatalogues() {
+  @Override
+  public long stateDigest() {
     return hash(encodeForRaftSnapshot());
   }
 

@@ -46,20 +46,12 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   private final DataPort port;
   private final Function<Dataset, DatasetDriver> drivers;
   private final DatasetApplicationLifecycle applications;
-  private final DatasetCatalogueTable table = new DatasetCatalogueTable();
+  private final DatasetCatalogueTable table =
+      new DatasetCatalogueTable(() -> requireRunningSupervisor().cluster.currentLeaderEpoch());
   private volatile @Nullable DatasetSupervisor supervisor;
 
   private interface IoTask {
     void run() throws IOException;
-  }
-
-  /** Creates a service that has the data port to itself. */
-  public DatasetClusterService(
-      DatasetReplicationConfig config,
-      LogConfig logConfig,
-      Function<Dataset, DatasetDriver> drivers,
-      DatasetApplicationLifecycle applications) {
-    this(config, logConfig, new DataPort(config.port(), logConfig), drivers, applications);
   }
 
   /** Replication begins when the member starts. */
@@ -82,7 +74,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public Optional<StateMachine> createDetachedReplica(LongSupplier epoch) {
-    return Optional.of(new DetachedCatalogues(new DatasetCatalogueTable(), epoch));
+    return Optional.of(new DatasetCatalogueTable(epoch));
   }
 
   @Override
@@ -220,50 +212,26 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public Outcome apply(long index, byte[] entry) {
-    return table.apply(entry, requireRunningSupervisor().cluster.currentLeaderEpoch());
+    return table.apply(index, entry);
   }
 
   @Override
   public long stateDigest() {
-    return table.digestOfAllCatalogues();
+    return table.stateDigest();
   }
 
   @Override
   public void writeSnapshot(OutputStream to) throws IOException {
-    to.write(table.encodeForRaftSnapshot());
+    table.writeSnapshot(to);
   }
 
   @Override
   public void readSnapshot(InputStream from) throws IOException {
-    table.restore(from.readAllBytes());
+    table.readSnapshot(from);
   }
 
   @Override
   public void close() {
     Optional.ofNullable(supervisor).ifPresent(DatasetSupervisor::close);
-  }
-
-  /** Catalogues that no dataset worker watches. */
-  private record DetachedCatalogues(DatasetCatalogueTable table, LongSupplier epoch)
-      implements StateMachine {
-    @Override
-    public Outcome apply(long index, byte[] entry) {
-      return table.apply(entry, epoch.getAsLong());
-    }
-
-    @Override
-    public long stateDigest() {
-      return table.digestOfAllCatalogues();
-    }
-
-    @Override
-    public void writeSnapshot(OutputStream to) throws IOException {
-      to.write(table.encodeForRaftSnapshot());
-    }
-
-    @Override
-    public void readSnapshot(InputStream from) throws IOException {
-      table.restore(from.readAllBytes());
-    }
   }
 }

@@ -5,14 +5,12 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
 import io.ssyncd.data.stream.DataPort;
+import io.ssyncd.log.io.DataEncoder;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInput;
 import java.io.DataInputStream;
 import java.io.DataOutput;
-import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -44,21 +42,12 @@ final class DatasetCodec {
 
   private DatasetCodec() {}
 
-  /** Writes the fields of a message after its format byte. */
-  interface DatasetFieldWriter {
-    void write(DataOutput out) throws IOException;
-  }
-
-  static byte[] encodeWithFormatByte(DatasetFieldWriter fields) {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    bytes.write(FORMAT);
-    try {
-      fields.write(new DataOutputStream(bytes));
-    } catch (IOException e) {
-      // The catch block is unreachable, because writing to an in-memory stream cannot fail.
-      throw new UncheckedIOException(e);
-    }
-    return bytes.toByteArray();
+  static byte[] encodeWithFormatByte(DataEncoder.Fields fields) {
+    return DataEncoder.encode(
+        out -> {
+          out.writeByte(FORMAT);
+          fields.writeTo(out);
+        });
   }
 
   static DataInput openMessageForReading(byte[] message) throws IOException {

@@ -4,6 +4,7 @@ import io.ssyncd.data.Generation;
 import io.ssyncd.data.SnapshotOffer;
 import io.ssyncd.data.stream.DataClient;
 import io.ssyncd.data.stream.TransferThrottle;
+import io.ssyncd.log.io.DataEncoder;
 import java.io.DataInput;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -153,7 +154,7 @@ final class RemoteDatasetClient implements AutoCloseable {
         });
   }
 
-  private byte[] encodeRequest(int requestType, DatasetCodec.DatasetFieldWriter bodyWriter) {
+  private byte[] encodeRequest(int requestType, DataEncoder.Fields bodyWriter) {
     String identity = cluster.clusterIdentity();
     return DatasetCodec.encodeWithFormatByte(
         out -> {
@@ -162,7 +163,7 @@ final class RemoteDatasetClient implements AutoCloseable {
           if (!identity.isEmpty()) {
             out.writeUTF(identity);
           }
-          bodyWriter.write(out);
+          bodyWriter.writeTo(out);
         });
   }
 

@@ -11,11 +11,13 @@ import io.ssyncd.data.SnapshotRetention;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.UnsupportedEntryException;
 import io.ssyncd.node.ClusterLink;
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
 class DatasetCatalogueTest {
@@ -134,7 +136,8 @@ class DatasetCatalogueTest {
 
   @Test
   void ignoresDuplicateStaleAndMalformedLogEntries() throws IOException {
-    DatasetCatalogueTable table = new DatasetCatalogueTable();
+    AtomicLong epoch = new AtomicLong(7);
+    DatasetCatalogueTable table = new DatasetCatalogueTable(epoch::get);
     DatasetCatalogue next =
         STARTED
             .withNewestGeneration(generationAt(2))
@@ -142,18 +145,20 @@ class DatasetCatalogueTest {
     byte[] first = DatasetCatalogueTable.encodeLogEntry("www", null, STARTED);
     byte[] second = DatasetCatalogueTable.encodeLogEntry("www", STARTED, next);
 
-    assertThat(table.apply(first, 7)).isEqualTo(Outcome.APPLIED);
-    assertThat(table.apply(first, 7)).isEqualTo(Outcome.DUPLICATE);
-    assertThat(table.apply(second, 8)).isEqualTo(Outcome.STALE_EPOCH);
-    assertThat(table.apply(Arrays.copyOf(second, 40), 7)).isEqualTo(Outcome.MALFORMED);
-    assertThat(table.apply(second, 7)).isEqualTo(Outcome.APPLIED);
-    assertThat(table.apply(first, 7)).isEqualTo(Outcome.CONFLICT);
-    assertThatThrownBy(() -> table.apply(new byte[] {2}, 7))
+    assertThat(table.apply(1, first)).isEqualTo(Outcome.APPLIED);
+    assertThat(table.apply(1, first)).isEqualTo(Outcome.DUPLICATE);
+    epoch.set(8);
+    assertThat(table.apply(1, second)).isEqualTo(Outcome.STALE_EPOCH);
+    epoch.set(7);
+    assertThat(table.apply(1, Arrays.copyOf(second, 40))).isEqualTo(Outcome.MALFORMED);
+    assertThat(table.apply(1, second)).isEqualTo(Outcome.APPLIED);
+    assertThat(table.apply(1, first)).isEqualTo(Outcome.CONFLICT);
+    assertThatThrownBy(() -> table.apply(1, new byte[] {2}))
         .isInstanceOf(UnsupportedEntryException.class);
 
-    DatasetCatalogueTable restored = new DatasetCatalogueTable();
-    restored.restore(table.encodeForRaftSnapshot());
+    DatasetCatalogueTable restored = new DatasetCatalogueTable(epoch::get);
+    restored.readSnapshot(new ByteArrayInputStream(table.encodeForRaftSnapshot()));
     assertThat(restored.get("www")).isEqualTo(next);
-    assertThat(restored.digestOfAllCatalogues()).isEqualTo(table.digestOfAllCatalogues());
+    assertThat(restored.stateDigest()).isEqualTo(table.stateDigest());
   }
 }

@@ -72,6 +72,6 @@ class DatasetRequestHandlerTest {
                 new TreeMap<>(
                     Map.of("lb1", new LogConfig.MemberAddress("127.0.0.1", 7777, false))))),
         link,
-        new DatasetCatalogueTable());
+        new DatasetCatalogueTable(() -> 0));
   }
 }

@@ -3,13 +3,10 @@ package io.ssyncd.directories.index;
 import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.Version;
+import io.ssyncd.log.io.DataEncoder;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
-import java.io.DataOutput;
-import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
@@ -43,10 +40,6 @@ final class Database implements AutoCloseable {
   /** Converts the current row of a result. */
   interface RowReader<T> {
     T read(ResultSet row) throws SQLException, IOException;
-  }
-
-  interface FieldWriter {
-    void writeTo(DataOutput out) throws IOException;
   }
 
   Database(Path file) {
@@ -136,9 +129,9 @@ final class Database implements AutoCloseable {
       if (value instanceof String raw) {
         value = RawPaths.bytes(raw);
       } else if (value instanceof Version version) {
-        value = encode(version::writeColumn);
+        value = DataEncoder.encode(version::writeColumn);
       } else if (value instanceof Content content) {
-        value = encode(content::writeTo);
+        value = DataEncoder.encode(content::writeTo);
       } else if (value instanceof Enum<?> constant) {
         value = ordinal(constant);
       }
@@ -150,16 +143,6 @@ final class Database implements AutoCloseable {
   @SuppressWarnings("EnumOrdinal") // The stored enums document that their order is fixed.
   private static int ordinal(Enum<?> constant) {
     return constant.ordinal();
-  }
-
-  static byte[] encode(FieldWriter fields) {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream(128);
-    try {
-      fields.writeTo(new DataOutputStream(bytes));
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
-    return bytes.toByteArray();
   }
 
   static String raw(ResultSet row, int column) throws SQLException {

@@ -3,6 +3,7 @@ package io.ssyncd.directories.index;
 import io.ssyncd.directories.KeptFile.Reason;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.Version;
+import io.ssyncd.log.io.DataEncoder;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;
 import java.io.DataOutput;
@@ -64,7 +65,7 @@ public final class IntentTable {
   }
 
   private static byte[] encode(List<Intent> batch, UnaryOperator<Version> form) {
-    return Database.encode(
+    return DataEncoder.encode(
         out -> {
           for (Intent intent : batch) {
             write(intent, form.apply(intent.version()), out);

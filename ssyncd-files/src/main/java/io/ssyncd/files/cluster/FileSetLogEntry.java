@@ -2,13 +2,12 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
+import io.ssyncd.log.io.DataEncoder;
 import io.ssyncd.session.Bytes;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 
 /**
  * A Raft log entry that changes a file set's versions in the {@link FileSetVersionTable}. Type 1
@@ -89,30 +88,27 @@ sealed interface FileSetLogEntry {
   }
 
   default Bytes encode() {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (DataOutputStream out = new DataOutputStream(bytes)) {
-      out.writeByte(FORMAT);
-      if (this instanceof StageVersion stage) {
-        out.writeByte(1);
-        out.writeUTF(stage.fileSetName);
-        out.writeLong(stage.precedingVersion);
-        out.write(stage.manifest.bytes().toArray());
-        out.writeUTF(stage.author);
-        out.writeUTF(stage.note);
-        out.writeByte(stage.versionsToKeep);
-        out.writeBoolean(stage.dryRun);
-      } else if (this instanceof SetRolloutState move) {
-        out.writeByte(2);
-        out.writeUTF(move.fileSetName);
-        out.writeLong(move.version);
-        out.writeByte(move.to.ordinal() + 1);
-        out.writeUTF(move.reason);
-      }
-    } catch (IOException e) {
-      // Encoding fails only if a string is too long for writeUTF.
-      throw new UncheckedIOException(e);
+    return Bytes.of(DataEncoder.encode(this::write));
+  }
+
+  private void write(DataOutputStream out) throws IOException {
+    out.writeByte(FORMAT);
+    if (this instanceof StageVersion stage) {
+      out.writeByte(1);
+      out.writeUTF(stage.fileSetName);
+      out.writeLong(stage.precedingVersion);
+      out.write(stage.manifest.bytes().toArray());
+      out.writeUTF(stage.author);
+      out.writeUTF(stage.note);
+      out.writeByte(stage.versionsToKeep);
+      out.writeBoolean(stage.dryRun);
+    } else if (this instanceof SetRolloutState move) {
+      out.writeByte(2);
+      out.writeUTF(move.fileSetName);
+      out.writeLong(move.version);
+      out.writeByte(move.to.ordinal() + 1);
+      out.writeUTF(move.reason);
     }
-    return Bytes.of(bytes.toByteArray());
   }
 
   /**

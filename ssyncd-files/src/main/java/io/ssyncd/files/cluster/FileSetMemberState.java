@@ -1,12 +1,11 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Hash;
+import io.ssyncd.log.io.DataEncoder;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
@@ -91,23 +90,18 @@ record FileSetMemberState(
   }
 
   static byte[] encode(SortedMap<String, FileSetMemberState> sets) {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (DataOutputStream out = new DataOutputStream(bytes)) {
-      out.writeByte(sets.size());
-      for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
-        out.writeUTF(each.getKey());
-        each.getValue().write(out);
-      }
-      for (FileSetMemberState each : sets.values()) {
-        each.conflictCopies.write(out);
-        out.writeUTF(each.unreplicatedFilesText);
-      }
-    } catch (IOException e) {
-      // The catch block is unreachable, because the stream is in memory and all strings were
-      // truncated to fit writeUTF.
-      throw new UncheckedIOException(e);
-    }
-    return bytes.toByteArray();
+    return DataEncoder.encode(
+        out -> {
+          out.writeByte(sets.size());
+          for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
+            out.writeUTF(each.getKey());
+            each.getValue().write(out);
+          }
+          for (FileSetMemberState each : sets.values()) {
+            each.conflictCopies.write(out);
+            out.writeUTF(each.unreplicatedFilesText);
+          }
+        });
   }
 
   static SortedMap<String, FileSetMemberState> decode(byte[] response) throws IOException {

@@ -1,13 +1,12 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Hash;
+import io.ssyncd.log.io.DataEncoder;
 import io.ssyncd.session.Bytes;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -102,21 +101,18 @@ record FileSetPeerRequest(
   }
 
   Bytes encode() {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (DataOutputStream out = new DataOutputStream(bytes)) {
-      out.writeByte(kind.ordinal());
-      out.writeUTF(set);
-      out.writeLong(offsetOrVersion);
-      out.write(manifest.bytes().toArray());
-      out.writeByte(hashes.size());
-      for (Hash hash : hashes) {
-        out.write(hash.bytes().toArray());
-      }
-    } catch (IOException e) {
-      // The catch block is unreachable, because writing to an in-memory stream cannot fail.
-      throw new UncheckedIOException(e);
+    return Bytes.of(DataEncoder.encode(this::write));
+  }
+
+  private void write(DataOutputStream out) throws IOException {
+    out.writeByte(kind.ordinal());
+    out.writeUTF(set);
+    out.writeLong(offsetOrVersion);
+    out.write(manifest.bytes().toArray());
+    out.writeByte(hashes.size());
+    for (Hash hash : hashes) {
+      out.write(hash.bytes().toArray());
     }
-    return Bytes.of(bytes.toByteArray());
   }
 
   static FileSetPeerRequest decode(byte[] encoded) throws IOException {

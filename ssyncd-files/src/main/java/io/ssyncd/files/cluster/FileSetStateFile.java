@@ -59,9 +59,7 @@ final class FileSetStateFile {
   }
 
   void saveLastReloadedVersion(long version) throws IOException {
-    Properties next = copyProperties();
-    next.setProperty(RELOADED, Long.toString(version));
-    write(next);
+    save(RELOADED, Long.toString(version));
   }
 
   /**
@@ -74,9 +72,7 @@ final class FileSetStateFile {
 
   void setUnconfirmedVersionWithLocalEdits(long version) throws IOException {
     if (version != unconfirmedVersionWithLocalEdits()) {
-      Properties next = copyProperties();
-      next.setProperty(UNPROVEN, Long.toString(version));
-      write(next);
+      save(UNPROVEN, Long.toString(version));
     }
   }
 
@@ -131,8 +127,7 @@ final class FileSetStateFile {
   void savePendingVersionProposals(
       List<LocallyPublishedVersionTracker.VersionProposal> newProposals) throws IOException {
     if (!newProposals.equals(pendingVersionProposals())) {
-      Properties next = copyProperties();
-      next.setProperty(
+      save(
           PROPOSALS,
           newProposals.stream()
               .map(
@@ -143,7 +138,6 @@ final class FileSetStateFile {
                           + " "
                           + each.manifest())
               .collect(Collectors.joining(" ")));
-      write(next);
     }
   }
 
@@ -176,9 +170,7 @@ final class FileSetStateFile {
 
   void saveUpgradedMembers(List<String> members) throws IOException {
     if (!members.equals(upgradedMembers())) {
-      Properties next = copyProperties();
-      next.setProperty(UPGRADED, String.join(" ", members));
-      write(next);
+      save(UPGRADED, String.join(" ", members));
     }
   }
 
@@ -193,6 +185,12 @@ final class FileSetStateFile {
           propertyName);
       return 0;
     }
+  }
+
+  private void save(String name, String value) throws IOException {
+    Properties next = copyProperties();
+    next.setProperty(name, value);
+    write(next);
   }
 
   private Properties copyProperties() {

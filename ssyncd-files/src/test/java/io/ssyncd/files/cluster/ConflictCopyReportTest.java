@@ -28,7 +28,16 @@ class ConflictCopyReportTest {
     FileSetSettingsDigest setup =
         FileSetSettingsDigest.of(
             new FileSet(
-                "web", ROOT, List.of(), List.of(), List.of(), true, List.of(), Duration.ZERO, 1));
+                "web",
+                ROOT,
+                List.of(),
+                List.of(),
+                List.of(),
+                true,
+                List.of(),
+                Duration.ZERO,
+                1,
+                List.of()));
     SortedMap<String, FileSetMemberState> states = new TreeMap<>();
     for (int set = 0; set < sets; set++) {
       states.put(

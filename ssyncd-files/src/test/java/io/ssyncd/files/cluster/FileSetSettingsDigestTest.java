@@ -14,7 +14,8 @@ class FileSetSettingsDigestTest {
   private static FileSetSettingsDigest digestOf(String path, List<String> reload, int keep) {
     List<String> none = List.of();
     return FileSetSettingsDigest.of(
-        new FileSet("web", Path.of(path), none, none, reload, true, none, Duration.ZERO, keep));
+        new FileSet(
+            "web", Path.of(path), none, none, reload, true, none, Duration.ZERO, keep, List.of()));
   }
 
   @Test
@@ -35,7 +36,7 @@ class FileSetSettingsDigestTest {
     List<String> exclude = List.of("*.state");
     Path path = Path.of("/srv/web");
     FileSet unrestricted =
-        new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10);
+        new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, List.of());
     FileSet part =
         new FileSet("web", path, none, none, none, true, exclude, Duration.ZERO, 10, List.of("a"));
 

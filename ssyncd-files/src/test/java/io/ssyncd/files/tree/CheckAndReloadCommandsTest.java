@@ -76,12 +76,12 @@ class CheckAndReloadCommandsTest {
     Manifest next = one.write("a.cfg", "new").collect();
     two.fetch(next, one);
 
-    two.tree().stageAndCheckVersion(8, next);
+    two.tree().stageAndCheckVersion(8, next, written -> {});
 
     assertThat(two.read("a.cfg")).isEqualTo("old");
     assertThat(two.etc.resolve(".ssyncd/8/a.cfg")).hasContent("new");
     assertThat(two.etc.resolve(".ssyncd/8/b.cfg")).doesNotExist();
-    assertThat(two.tree().installVersionMergingLocalEdits(8, next)).isFalse();
+    assertThat(TestHost.installMergingEdits(two.tree(), 8, next)).isFalse();
     assertThat(two.read("local")).isEqualTo("mine");
     assertThat(two.names()).containsExactly("a.cfg", "b.cfg", "certs", "local");
   }
@@ -142,7 +142,7 @@ class CheckAndReloadCommandsTest {
     assertThat(two.read("a.cfg")).isEqualTo("new");
 
     Manifest edited = two.write("a.cfg", "edited").collect();
-    two.tree().stageAndCheckVersion(9, edited);
+    two.tree().stageAndCheckVersion(9, edited, written -> {});
     two.tree().markPublishedVersionAsInstalled(9, edited);
     assertThat(ManifestCodec.digestIgnoringTimes(two.tree().scan(ScanDepth.ALL_FILES)))
         .isEqualTo(ManifestCodec.digestIgnoringTimes(edited));
@@ -179,7 +179,7 @@ class CheckAndReloadCommandsTest {
     Manifest next = one.write("a.cfg", "wrong").collect();
     two.fetch(next, one);
 
-    assertThatThrownBy(() -> two.tree().stageAndCheckVersion(8, next))
+    assertThatThrownBy(() -> two.tree().stageAndCheckVersion(8, next, written -> {}))
         .isInstanceOfSatisfying(
             FileSetRefusedException.class,
             e -> assertThat(e.reason()).isEqualTo(FileSetRefusedException.RefusalReason.CHECK))

@@ -68,7 +68,7 @@ class CrashDuringInstallTest {
                   throw new Killed();
                 }
               });
-      tree.stageAndCheckVersion(7, first);
+      tree.stageAndCheckVersion(7, first, written -> {});
       assertThatThrownBy(() -> tree.installVersion(7, first, OverwriteCause.LAST_KNOWN, false))
           .isInstanceOf(Killed.class);
 
@@ -105,8 +105,8 @@ class CrashDuringInstallTest {
       boolean killed = false;
       DiskFileSetTree tree = two.open(crashingObserver(step));
       try {
-        tree.stageAndCheckVersion(8, next);
-        assertThat(tree.installVersionMergingLocalEdits(8, next)).isTrue();
+        tree.stageAndCheckVersion(8, next, written -> {});
+        assertThat(TestHost.installMergingEdits(tree, 8, next)).isTrue();
       } catch (Killed e) {
         killed = true;
       }
@@ -117,8 +117,8 @@ class CrashDuringInstallTest {
       // The crash occurred before the version switch began, so apply the version again.
       if (tree.installedVersion() == 7) {
         assertThat(two.read("a")).as(crashDescription).isEqualTo("edited");
-        tree.stageAndCheckVersion(8, next);
-        assertThat(tree.installVersionMergingLocalEdits(8, next)).as(crashDescription).isTrue();
+        tree.stageAndCheckVersion(8, next, written -> {});
+        assertThat(TestHost.installMergingEdits(tree, 8, next)).as(crashDescription).isTrue();
         found = tree.scan(ScanDepth.ALL_FILES);
       }
       assertThat(tree.installedVersion()).as(crashDescription).isEqualTo(8);

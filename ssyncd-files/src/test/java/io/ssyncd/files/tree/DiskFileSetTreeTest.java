@@ -126,7 +126,7 @@ class DiskFileSetTreeTest {
   void keepsEditMadeWhilePublishing() throws Exception {
     Manifest first = one.write("a", "1").write("b", "1").collect();
     one.write("a", "2");
-    one.tree().stageAndCheckVersion(7, first);
+    one.tree().stageAndCheckVersion(7, first, written -> {});
     one.tree().markPublishedVersionAsInstalled(7, first);
     assertThat(one.read("a")).isEqualTo("2");
     assertThat(one.tree().installedVersion()).isEqualTo(7);
@@ -134,9 +134,9 @@ class DiskFileSetTreeTest {
         .isZero();
 
     Manifest second = one.collect();
-    one.tree().installVersionMergingLocalEdits(8, second);
+    TestHost.installMergingEdits(one.tree(), 8, second);
     // Version 9 above republished the content of the first version.
-    assertThat(one.tree().installVersionMergingLocalEdits(9, first)).isFalse();
+    assertThat(TestHost.installMergingEdits(one.tree(), 9, first)).isFalse();
     assertThat(one.read("a")).isEqualTo("1");
   }
 
@@ -313,9 +313,9 @@ class DiskFileSetTreeTest {
     two.applyVersion(7, one.collect(), one);
     Manifest next = one.write("dir/a", "2").collect();
     two.fetch(next, one);
-    two.tree().stageAndCheckVersion(8, next);
+    two.tree().stageAndCheckVersion(8, next, written -> {});
     VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve("dir"));
-    two.open(BeforeDiskWriteHook.NONE).installVersionMergingLocalEdits(8, next);
+    TestHost.installMergingEdits(two.open(BeforeDiskWriteHook.NONE), 8, next);
     assertHostsHaveSameFiles();
   }
 
@@ -328,7 +328,7 @@ class DiskFileSetTreeTest {
     two.blobs.throttleCpuAndDiskWhile(() -> throttleChecks.incrementAndGet() > 0);
     List<Integer> reportedProgress = new ArrayList<>();
     two.tree().stageAndCheckVersion(7, next, reportedProgress::add);
-    two.tree().installVersionMergingLocalEdits(7, next);
+    TestHost.installMergingEdits(two.tree(), 7, next);
     assertThat(reportedProgress).containsExactly(1, 2);
     assertThat(throttleChecks).hasPositiveValue();
     assertHostsHaveSameFiles();
@@ -352,7 +352,9 @@ class DiskFileSetTreeTest {
         "not a directory",
         () -> one.tree().prepareFilesForPublishing(before, true));
     assertRefused(
-        RefusalReason.SHRUNK, "not a directory", () -> one.tree().stageAndCheckVersion(7, before));
+        RefusalReason.SHRUNK,
+        "not a directory",
+        () -> one.tree().stageAndCheckVersion(7, before, written -> {}));
     assertThat(one.etc).doesNotExist();
     assertThat(one.tree().installedVersion()).isZero();
   }
@@ -366,14 +368,18 @@ class DiskFileSetTreeTest {
     assertRefused(
         RefusalReason.OWNER,
         "the user no-such-user,",
-        () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(unknownOwnerEntry))));
+        () ->
+            one.tree()
+                .stageAndCheckVersion(7, new Manifest(List.of(unknownOwnerEntry)), written -> {}));
     TreeEntry unknownGroupEntry =
         new TreeEntry(
             "a", file.type(), 0644, "root", "no-such-group", 0, 1, file.hash(), file.target());
     assertRefused(
         RefusalReason.OWNER,
         "the group no-such-group,",
-        () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(unknownGroupEntry))));
+        () ->
+            one.tree()
+                .stageAndCheckVersion(7, new Manifest(List.of(unknownGroupEntry)), written -> {}));
     assertThat(one.read("a")).isEqualTo("1");
   }
 
@@ -396,7 +402,7 @@ class DiskFileSetTreeTest {
     assertRefused(
         RefusalReason.OWNER,
         "0 belongs to root",
-        () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(numbered))));
+        () -> one.tree().stageAndCheckVersion(7, new Manifest(List.of(numbered)), written -> {}));
   }
 
   /** Otherwise the outdated files underneath the mount point would be published to all members. */
@@ -459,12 +465,12 @@ class DiskFileSetTreeTest {
     two.applyVersion(7, first, one);
     Manifest second = one.write("a", "2").collect();
     two.fetch(second, one);
-    two.tree().stageAndCheckVersion(8, second);
+    two.tree().stageAndCheckVersion(8, second, written -> {});
     two.tree().discardStagedVersion(8);
     assertThat(two.etc.resolve(".ssyncd/8")).doesNotExist();
 
     two.applyVersion(9, second, one);
-    assertThat(two.tree().installVersionMergingLocalEdits(7, first)).isFalse();
+    assertThat(TestHost.installMergingEdits(two.tree(), 7, first)).isFalse();
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(two.tree().installedVersion()).isEqualTo(7);
   }

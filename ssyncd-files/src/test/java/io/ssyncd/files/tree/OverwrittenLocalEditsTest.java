@@ -188,7 +188,7 @@ class OverwrittenLocalEditsTest {
     two.tree()
         .markPublishedVersionAsInstalled(8, two.write("a", "bad").write("new", "bad").collect());
     two.write("b", "pending");
-    two.tree().stageAndCheckVersion(7, first);
+    two.tree().stageAndCheckVersion(7, first, written -> {});
     two.tree().installVersion(7, first, OverwriteCause.ROLLED_BACK, true);
     assertThat(describeConflictCopies())
         .containsExactlyInAnyOrder("a ROLLED_BACK bad", "new ROLLED_BACK bad");
@@ -249,7 +249,7 @@ class OverwrittenLocalEditsTest {
   @Test
   void filesLeftByInterruptedInstallAreNotTreatedAsLocalEdits() throws Exception {
     applyVersionAndCrashAt("rename b", one.write("a", "2").write("b", "2").collect());
-    two.open(BeforeDiskWriteHook.NONE).installVersionMergingLocalEdits(7, first);
+    TestHost.installMergingEdits(two.open(BeforeDiskWriteHook.NONE), 7, first);
     assertThat(two.read("a")).isEqualTo("1");
     assertThat(describeConflictCopies()).isEmpty();
   }

@@ -78,7 +78,7 @@ class RevertedLocalChangesTest {
   }
 
   private void rollBack(long version, Manifest edited) throws Exception {
-    two.tree().stageAndCheckVersion(7, first);
+    two.tree().stageAndCheckVersion(7, first, written -> {});
     two.tree().installVersion(7, first, OverwriteCause.ROLLED_BACK, true);
     two.tree().saveRolledBackChangesAsConflictCopies(version, edited, first);
   }
@@ -294,7 +294,7 @@ class RevertedLocalChangesTest {
     if (!kind.equals("owner")) {
       assertThatThrownBy(two.tree()::runReloadCommand)
           .isInstanceOf(ReloadBlockedByLocalEditsException.class);
-      two.tree().stageAndCheckVersion(8, next);
+      two.tree().stageAndCheckVersion(8, next, written -> {});
       two.tree().installVersion(8, next, OverwriteCause.CHECK_FAILED, false);
       assertThat(two.tree().listOverwrittenLocalEdits())
           .singleElement()

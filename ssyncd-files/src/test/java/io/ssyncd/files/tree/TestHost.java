@@ -3,6 +3,7 @@ package io.ssyncd.files.tree;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
+import io.ssyncd.files.OverwrittenLocalEdit;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -90,8 +91,8 @@ final class TestHost implements AutoCloseable {
    */
   boolean applyVersion(long version, Manifest next, TestHost from) throws Exception {
     fetch(next, from);
-    tree().stageAndCheckVersion(version, next);
-    return tree().installVersionMergingLocalEdits(version, next);
+    tree().stageAndCheckVersion(version, next, written -> {});
+    return installMergingEdits(tree(), version, next);
   }
 
   /**
@@ -107,5 +108,20 @@ final class TestHost implements AutoCloseable {
     if (tree != null) {
       tree.close();
     }
+  }
+
+  /**
+   * Installs a staged version in the directory that the service uses, and keeps the local edits
+   * that do not conflict with it.
+   *
+   * @return whether an overwritten local edit was backed up
+   */
+  static boolean installMergingEdits(DiskFileSetTree tree, long version, Manifest next)
+      throws IOException {
+    return tree.installVersion(
+        version,
+        next,
+        OverwrittenLocalEdit.OverwriteCause.CONFLICT,
+        /* backUpReplacedVersion= */ false);
   }
 }

@@ -299,8 +299,8 @@ class UnpublishableFilesTest {
     Manifest next = other.collect();
 
     host.fetch(next, other);
-    tree.stageAndCheckVersion(8, next);
-    tree.installVersionMergingLocalEdits(8, next);
+    tree.stageAndCheckVersion(8, next, written -> {});
+    TestHost.installMergingEdits(tree, 8, next);
 
     runShell("test \"$(cat run/caf* run/a*b | wc -l)\" = 2; test ! -e run/status");
     assertThat(tree.scan(ScanDepth.CHANGED_FILES)).isEqualTo(next);

@@ -11,6 +11,7 @@ import io.ssyncd.daemon.settings.SettingsFile;
 import io.ssyncd.data.DatasetApplicationLifecycle;
 import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.data.disk.DatasetDriverFactory;
+import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.session.Kind;
@@ -146,6 +147,7 @@ class ReleasedLogTest {
         new DatasetClusterService(
             settings.data().orElseThrow(),
             settings.node().log(),
+            new DataPort(settings.dataPort(), settings.node().log()),
             DatasetDriverFactory::create,
             new NoWriters());
     SessionTable table = new SessionTable(Map.of(files.code(), files, data.code(), data));
