@@ -310,10 +310,7 @@ public final class Main implements Callable<Integer> {
     List<Warning> setup =
         configFile == null ? List.of() : new HostRequirementsCheck(settings).warnings();
     for (Warning warning : collectStartupWarnings(settings, files, setup)) {
-      // The running member logs the warnings about file permissions.
-      if (!HostWarning.OTHERS_CAN_CHANGE.matches(warning)) {
-        logger().warn("{}: {}", warning.code(), warning.text());
-      }
+      logger().warn("{}: {}", warning.code(), warning.text());
       if (DetachedDaemonLauncher.isBackgroundDaemonProcess()) {
         printError("ssyncd: warning: " + warning.text());
       }

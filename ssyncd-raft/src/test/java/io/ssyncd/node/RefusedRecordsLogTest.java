@@ -8,7 +8,6 @@ import io.ssyncd.log.CapturedLog;
 import io.ssyncd.node.feed.SinkWriteHealthTracker;
 import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.session.Kind;
-import java.time.Duration;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Isolated;
@@ -24,10 +23,9 @@ class RefusedRecordsLogTest extends PromotionFixture {
   }
 
   @Test
-  void logsTheReasonOfRepeatedRefusalsOnce() throws Exception {
+  void logsEachRefusalReasonOnceUntilAWriteSucceeds() throws Exception {
     startWithSessionsOnLeaderA(3);
     try (CapturedLog log = CapturedLog.startCapturing(SinkWriteHealthTracker.class)) {
-      writeOnB(1, Reason.EXPIRED);
       writeOnB(2, Reason.UNKNOWN_BACKEND);
       writeOnB(3, Reason.UNKNOWN_BACKEND);
       assertThat(log.messagesAt(WARN))
@@ -35,10 +33,14 @@ class RefusedRecordsLogTest extends PromotionFixture {
           .asString()
           .contains("http f1", "2 records", "unknown-backend");
 
-      writeOnB(0, Reason.ADDRESS_CHANGED);
-      time.runFor(Duration.ofMinutes(1));
       writeOnB(1, Reason.ADDRESS_CHANGED);
       assertThat(log.messagesAt(WARN)).hasSize(2).last().asString().contains("address-changed");
+
+      writeOnB(0, Reason.ADDRESS_CHANGED);
+      writeOnB(1, Reason.EXPIRED);
+      assertThat(log.messagesAt(WARN)).hasSize(2);
+      writeOnB(1, Reason.ADDRESS_CHANGED);
+      assertThat(log.messagesAt(WARN)).hasSize(3);
     }
   }
 

@@ -58,7 +58,7 @@ final class LogDisk {
   }
 
   void addChecks(PeriodicRaftTasks checks) {
-    checks.add("check the free disk space", space);
+    checks.add("check the disk's speed", speed::logChange).add("check the free disk space", space);
   }
 
   void addWarnings(List<LogWarning> all) {

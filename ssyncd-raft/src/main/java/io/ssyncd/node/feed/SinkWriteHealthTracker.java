@@ -57,6 +57,9 @@ public final class SinkWriteHealthTracker {
   /** The error of the last failed or aborted write; null if a write has completed since. */
   private @Nullable String lastError;
 
+  /** The refusal reasons that were last logged; empty after a write without refusals. */
+  private Set<String> loggedReasons = Set.of();
+
   private long writes;
   private long failures;
 
@@ -83,6 +86,9 @@ public final class SinkWriteHealthTracker {
   }
 
   private void transitionTo(SinkState next) {
+    if (next == SinkState.VERIFIED) {
+      loggedReasons = Set.of();
+    }
     if (next != state) {
       state = next;
       since = runtime.now();
@@ -127,19 +133,29 @@ public final class SinkWriteHealthTracker {
     reloadGrace.onProblemEnded();
     writes++;
     boolean complete = !Lists.any(reports, report -> !report.complete());
-    boolean wasPartial = state == SinkState.PARTIAL;
     transitionUnlessPromotionIsWriting(
         complete ? SinkState.VERIFIED : SinkState.PARTIAL, writeToken);
-    // The warning lacks the reasons, and the next write can end it before it is sampled.
-    if (!complete && !wasPartial && frequentRefusals.toSay(runtime.nanoTime()) > 0) {
-      Set<String> reasons = new TreeSet<>(countMissingRecordsByReason().keySet());
-      reports.forEach(report -> report.reasons().keySet().forEach(why -> reasons.add(why.word())));
-      reasons.remove(Reason.EXPIRED.word());
+    if (!complete) {
+      logChangedRefusalReasons();
+    }
+  }
+
+  /** The warning lacks the reasons, and the next write can end it before it is sampled. */
+  private void logChangedRefusalReasons() {
+    Set<String> reasons = new TreeSet<>(countMissingRecordsByReason().keySet());
+    reports.forEach(report -> report.reasons().keySet().forEach(why -> reasons.add(why.word())));
+    reasons.remove(Reason.EXPIRED.word());
+    // HAProxy is written at every commit, and each write can have other refusals.
+    if (!reasons.equals(loggedReasons)
+        && (!feed.kind().isWrittenOnCommit() || frequentRefusals.toSay(runtime.nanoTime()) > 0)) {
+      loggedReasons = reasons;
+      long count = countUnrestoredRecords();
       log.warn(
-          "{}: {} records could not be restored on this host ({}).",
+          "{}: {} could not be restored on this host ({}).{}",
           WarningSubjectNames.subjectForFeed(feed),
-          countUnrestoredRecords(),
-          String.join(", ", reasons));
+          count == 1 ? "1 record" : count + " records",
+          String.join(", ", reasons),
+          feed.equals(Feed.CUSTOM) ? "" : " Run ssyncdctl write all --dry-run for details.");
     }
   }
 

@@ -1,24 +1,29 @@
 package io.ssyncd.node.members;
 
 import io.ssyncd.log.Audience;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningSubjectNames;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
 /**
- * Logs the start and the end of each warning that the {@link WarningRegistry} samples. A warning is
- * identified by its code, member and subject. Confined to the sampling thread.
+ * Logs the start, the new causes and the end of each warning that the {@link WarningRegistry}
+ * samples. A warning is identified by its code, member and subject. Confined to the sampling
+ * thread.
  */
 final class WarningLog {
   /** The warnings of an ordinary election or handover end within this time. */
@@ -30,6 +35,11 @@ final class WarningLog {
   /** A warning that returns within this time is flapping, and must stay away as long to end. */
   private static final Duration FLAP_TIME = Duration.ofMinutes(1);
 
+  /** Bounds the lines of a warning whose text keeps changing. */
+  private static final int MAX_CAUSES = 10;
+
+  private static final Pattern NUMBER = Pattern.compile("\\d[\\d.,]*");
+
   /**
    * Problems that no election causes. They are logged at once and with their text, even if they are
    * private, so their texts must hold no secret and no client data.
@@ -38,7 +48,7 @@ final class WarningLog {
       codes(
           """
           clear-failed configuration-error conntrack-silent data-directory-gone deaf-leads
-          digest-differs disk-low disk-slow haproxy-admin-socket haproxy-unreachable jiffies-clock
+          digest-differs disk-low haproxy-admin-socket haproxy-unreachable jiffies-clock
           legacy-socket maintenance-unknown nft-map-full nft-type-differs nft-unavailable
           no-configuration old-backups-not-served others-can-change pound-garbage
           pound-peer-refused pound-socket-invalid pound-unreachable poundctl-failed removal-failed
@@ -52,8 +62,8 @@ final class WarningLog {
   /** Public warnings whose text was logged by the event that raised them. */
   static final Set<String> WITH_TITLE = codes("backup-ignored cluster-differs table-emptied");
 
-  /** The daemon's start logs the first, and the changes of readiness log the second. */
-  static final Set<String> LOGGED_ELSEWHERE = codes("control-open not-ready");
+  /** The daemon's start, the Raft log and the changes of readiness log these, respectively. */
+  static final Set<String> LOGGED_ELSEWHERE = codes("control-open disk-slow not-ready");
 
   /** An embedded member can raise these, although it balances no clients. */
   static final Set<String> FOR_BALANCERS = codes("not-kept-current not-written served-alone");
@@ -70,7 +80,11 @@ final class WarningLog {
     /** Several warnings can share an identity, such as one for each full table. */
     final List<Warning> sampled = new ArrayList<>();
 
-    List<Warning> logged = List.of();
+    /** The logged texts without their numbers, because counts and ages are no new cause. */
+    final Set<String> causes = new HashSet<>();
+
+    List<Warning> reported = List.of();
+    int mostReported;
     boolean present;
     boolean flapping;
     long changedNanos;
@@ -82,7 +96,8 @@ final class WarningLog {
   WarningLog(String self, Audience audience, List<Warning> configured, long startNanos) {
     this.self = self;
     this.audience = audience;
-    this.configured = configured;
+    this.configured =
+        Lists.map(configured, each -> WarningSubjectNames.withDefaultMemberAndSubject(each, self));
     this.startNanos = startNanos;
   }
 
@@ -111,25 +126,36 @@ final class WarningLog {
     }
     long age = nowNanos - entry.changedNanos;
     boolean over = !entry.present && (!entry.flapping || age >= FLAP_TIME.toNanos());
-    if (over && !entry.logged.isEmpty()) {
+    if (over && entry.mostReported > 0) {
       log.info("{} has cleared{}.", identity, entry.flapping ? " and stayed so for a minute" : "");
-      entry.logged = List.of();
+      entry.reported = List.of();
+      entry.mostReported = 0;
+      entry.causes.clear();
       entry.flapping = true;
       return true;
     }
-    if (entry.sampled.size() > entry.logged.size()
+    if (entry.present
+        && !entry.sampled.equals(entry.reported)
         && (IMMEDIATE.contains(entry.sampled.get(0).code())
             || (age >= DELAY.toNanos() && nowNanos - startNanos >= START_DELAY.toNanos()))) {
-      Level level = levelOf(entry.sampled.get(0));
-      entry.sampled.stream()
-          .filter(warning -> !entry.logged.contains(warning))
-          .map(WarningLog::textOf)
-          .distinct()
-          .forEach(text -> log.atLevel(level).log("{}: {}", identity, text));
-      entry.logged = List.copyOf(entry.sampled);
+      logChanges(identity, entry);
     }
     entry.sampled.clear();
     return !over;
+  }
+
+  private static void logChanges(String identity, Entry entry) {
+    Set<String> seen = new HashSet<>(Lists.map(entry.reported, WarningLog::textOf));
+    for (Warning warning : entry.sampled) {
+      String text = textOf(warning);
+      boolean newCause =
+          entry.causes.size() < MAX_CAUSES && entry.causes.add(NUMBER.matcher(text).replaceAll(""));
+      if (seen.add(text) && (newCause || entry.sampled.size() > entry.mostReported)) {
+        log.atLevel(levelOf(warning)).log("{}: {}", identity, text);
+      }
+    }
+    entry.reported = List.copyOf(entry.sampled);
+    entry.mostReported = Math.max(entry.mostReported, entry.sampled.size());
   }
 
   private String identify(Warning warning) {

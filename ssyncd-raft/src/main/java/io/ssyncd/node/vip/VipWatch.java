@@ -160,6 +160,10 @@ public final class VipWatch {
     } catch (SocketException e) {
       // Keep the last known VIP location. If a read error counted as losing the VIP, this member
       // would stop replicating its new sessions.
+      if (warning == null) {
+        // The next poll may end the warning before it is sampled.
+        log.warn("Cannot read this host's IP addresses, so the VIP holder is unknown.", e);
+      }
       warning =
           VipWarning.VIP_UNKNOWN.createWarning(
               "Cannot read this host's IP addresses, so the VIP holder is unknown: " + e);

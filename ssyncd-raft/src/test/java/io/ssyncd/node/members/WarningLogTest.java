@@ -21,7 +21,7 @@ import org.junit.jupiter.api.parallel.Isolated;
 @Isolated
 class WarningLogTest {
   private static final Warning NO_QUORUM = new Warning("no-quorum", "Alone.");
-  private static final Warning SLOW = new Warning("disk-slow", "Slow.");
+  private static final Warning LOW = new Warning("disk-low", "Low.");
 
   private final CapturedLog log = CapturedLog.startCapturing(WarningRegistry.class);
   private WarningLog warnings = new WarningLog("a", Audience.OPERATOR, List.of(), 0);
@@ -34,20 +34,34 @@ class WarningLogTest {
 
   private void sampleFor(int seconds, Warning... present) {
     for (int i = 0; i < seconds; i++) {
-      warnings.update(List.of(present), nanos);
+      warnings.update(new WarningRegistry("a").collect(List.of(present)), nanos);
       nanos += 1_000_000_000;
     }
   }
 
   @Test
-  void logsTheStartAndTheEndOnceAlthoughTheTextChanges() {
+  void logsTheStartAndTheEndOnceAlthoughANumberChanges() {
     for (int i = 0; i < 100; i++) {
-      sampleFor(1, new Warning("disk-slow", i + " ms"));
+      sampleFor(1, new Warning("disk-low", i + " MiB"));
     }
     sampleFor(100);
 
-    assertThat(log.messagesAt(WARN)).containsExactly("disk-slow: 0 ms");
-    assertThat(log.messagesAt(INFO)).containsExactly("disk-slow has cleared.");
+    assertThat(log.messagesAt(WARN)).containsExactly("disk-low: 0 MiB");
+    assertThat(log.messagesAt(INFO)).containsExactly("disk-low has cleared.");
+  }
+
+  @Test
+  void logsEachNewCauseOnceUpToALimit() {
+    for (String cause : List.of("Missing.", "Denied.", "Missing.", "Denied.")) {
+      sampleFor(2, new Warning("pound-unreachable", cause));
+    }
+    assertThat(log.messagesAt(WARN))
+        .containsExactly("pound-unreachable: Missing.", "pound-unreachable: Denied.");
+
+    for (int i = 1; i < 100; i++) {
+      sampleFor(1, new Warning("pound-unreachable", "x".repeat(i)));
+    }
+    assertThat(log.messagesAt(WARN)).hasSize(10);
   }
 
   @Test
@@ -65,7 +79,7 @@ class WarningLogTest {
   @Test
   void flappingWarningTakesFourLinesAndIsThenForgotten() {
     for (int i = 0; i < 100; i++) {
-      sampleFor(1, SLOW);
+      sampleFor(1, LOW);
       sampleFor(5);
     }
     assertThat(log.messagesAt(WARN)).hasSize(2);
@@ -74,7 +88,7 @@ class WarningLogTest {
     sampleFor(60);
     assertThat(log.messagesAt(INFO)).hasSize(2);
 
-    sampleFor(1, SLOW);
+    sampleFor(1, LOW);
     sampleFor(1);
     assertThat(log.messagesAt(INFO)).hasSize(3);
   }

@@ -348,7 +348,7 @@ public final class PoundLink implements AutoCloseable {
     } finally {
       connection = null;
       if (!closing) {
-        log.info("Farm {}: the connection to Pound has ended.", config.farm());
+        log.info("Farm {}: the connection to Pound has ended ({}).", config.farm(), end.text());
         problem = end;
       }
       now.onReadLoopExit(end.text());

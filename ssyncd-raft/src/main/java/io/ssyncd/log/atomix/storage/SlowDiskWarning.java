@@ -15,6 +15,7 @@ public final class SlowDiskWarning {
 
   private final FlushMonitor flushes;
   private final String disk;
+  private boolean logged;
 
   /** Looks up the device at once, because that could block later, when the disk hangs. */
   public SlowDiskWarning(Path directory, FlushMonitor flushes) {
@@ -49,5 +50,19 @@ public final class SlowDiskWarning {
     return Optional.of(
         new LogWarning(
             "disk-slow", disk + problem + " Check the disk's health, and what else writes to it."));
+  }
+
+  /**
+   * Logs the start and the end of the warning. Call it periodically, on one thread. The member's
+   * sampler cannot do this, because a hung disk may block it.
+   */
+  public void logChange() {
+    Optional<LogWarning> warning = current();
+    if (warning.isPresent() && !logged) {
+      log.warn("disk-slow: {}", warning.get().text());
+    } else if (warning.isEmpty() && logged) {
+      log.info("disk-slow has cleared.");
+    }
+    logged = warning.isPresent();
   }
 }
