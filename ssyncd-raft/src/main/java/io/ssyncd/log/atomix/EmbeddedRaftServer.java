@@ -7,6 +7,7 @@ import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
 import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.log.RaftLog;
 import io.atomix.utils.concurrent.ThreadModel;
+import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
@@ -143,14 +144,14 @@ final class EmbeddedRaftServer {
     VotingRestrictionAfterLogLoss lostLog = new VotingRestrictionAfterLogLoss(config);
     Duration usualTimeout = RaftRequestTimeout.forElectionTimeout(config.electionTimeout());
     Supplier<Duration> requestTimeout = () -> usualTimeout.plus(flushes.timers().allowance());
-    RaftServerProtocol network =
-        new RaftServerCommunicator(
-            LogFiles.PREFIX,
-            WireFormat.serializer(),
-            new RaftMessaging(dependencies.transport(), requestTimeout));
+    Serializer serializer = WireFormat.serializer();
+    RaftMessaging messaging = new RaftMessaging(dependencies.transport(), requestTimeout);
+    // The catch-up sends on behalf of the guarded protocol, so it must bypass the guards.
+    RaftServerProtocol network = new RaftServerCommunicator(LogFiles.PREFIX, serializer, messaging);
     SafetyEnforcingRaftProtocol protocol =
         new SafetyEnforcingRaftProtocol(
-            network,
+            serializer,
+            messaging,
             dependencies.localRequestHandlers(),
             dependencies.lastContact(),
             guards.durability(),

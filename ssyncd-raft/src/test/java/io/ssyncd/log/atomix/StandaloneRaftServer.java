@@ -1,11 +1,13 @@
 package io.ssyncd.log.atomix;
 
 import io.atomix.cluster.MemberId;
+import io.atomix.cluster.messaging.ClusterCommunicationService;
 import io.atomix.primitive.operation.PrimitiveOperation;
 import io.atomix.primitive.service.ServiceConfig;
 import io.atomix.protocols.raft.ReadConsistency;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
+import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.ConfigureRequest;
@@ -40,6 +42,7 @@ import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftThreadExecutor;
 import io.ssyncd.log.atomix.catchup.FollowerCatchUp;
 import io.ssyncd.log.atomix.catchup.SnapshotReceiver;
+import io.ssyncd.log.atomix.codec.WireFormat;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
@@ -179,7 +182,12 @@ public final class StandaloneRaftServer implements AutoCloseable {
     LastContactTracker lastContact = new LastContactTracker(contactClock::get);
     SafetyEnforcingRaftProtocol guards =
         new SafetyEnforcingRaftProtocol(
-            protocol(), new LocalRaftRequestHandlers(), lastContact, durability, flushes);
+            WireFormat.serializer(),
+            messaging(),
+            new LocalRaftRequestHandlers(),
+            lastContact,
+            durability,
+            flushes);
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
@@ -242,34 +250,42 @@ public final class StandaloneRaftServer implements AutoCloseable {
     return new Configuration(0, 0, now.toEpochMilli(), members);
   }
 
-  @SuppressWarnings("unchecked")
   private RaftServerProtocol protocol() {
-    return (RaftServerProtocol)
+    return new RaftServerCommunicator(LogFiles.PREFIX, WireFormat.serializer(), messaging());
+  }
+
+  /** Passes the messages as objects. The request type is the subject without its prefix. */
+  @SuppressWarnings("unchecked")
+  private ClusterCommunicationService messaging() {
+    return (ClusterCommunicationService)
         Proxy.newProxyInstance(
             StandaloneRaftServer.class.getClassLoader(),
-            new Class<?>[] {RaftServerProtocol.class},
+            new Class<?>[] {ClusterCommunicationService.class},
             (proxy, method, arguments) -> {
-              if (method.getName().startsWith("register") && arguments.length == 1) {
+              String requestType = ((String) arguments[0]).substring(LogFiles.PREFIX.length() + 1);
+              if (method.getName().equals("send")) {
+                return respond(requestType, arguments[1], (MemberId) arguments[4]);
+              }
+              if (method.getName().equals("subscribe") && arguments[2] instanceof Function) {
                 handlers.put(
-                    method.getName(), (Function<Object, CompletableFuture<Object>>) arguments[0]);
-              } else {
-                sent.merge(method.getName(), 1, Integer::sum);
-                if (arguments != null
-                    && arguments[arguments.length - 1] instanceof AppendRequest append) {
-                  sentCommitIndexes.merge((MemberId) arguments[0], append.commitIndex(), Math::max);
-                }
+                    requestType, (Function<Object, CompletableFuture<Object>>) arguments[2]);
               }
-              if (method.getReturnType() != CompletableFuture.class) {
-                return null;
-              }
-              Object response = stubbedResponses.get(method.getName());
-              if (response instanceof Exception none) {
-                return CompletableFuture.failedFuture(none);
-              }
-              return response == null
-                  ? new CompletableFuture<>()
-                  : CompletableFuture.completedFuture(response);
+              return CompletableFuture.completedFuture(null);
             });
+  }
+
+  private CompletableFuture<Object> respond(String requestType, Object request, MemberId receiver) {
+    sent.merge(requestType, 1, Integer::sum);
+    if (request instanceof AppendRequest append) {
+      sentCommitIndexes.merge(receiver, append.commitIndex(), Math::max);
+    }
+    Object response = stubbedResponses.get(requestType);
+    if (response instanceof Exception none) {
+      return CompletableFuture.failedFuture(none);
+    }
+    return response == null
+        ? new CompletableFuture<>()
+        : CompletableFuture.completedFuture(response);
   }
 
   /**
@@ -296,7 +312,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   /** Asks this server to step down for the successor. */
   public CompletableFuture<RaftResponse> requestTransfer(String successor) {
     return handlers
-        .get("registerTransferHandler")
+        .get("transfer")
         .apply(TransferRequest.builder().withMember(MemberId.from(successor)).build())
         .thenApply(RaftResponse.class::cast);
   }
@@ -305,7 +321,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   public CompletableFuture<RaftResponse> keepAlive() {
     long[] none = {};
     return handlers
-        .get("registerKeepAliveHandler")
+        .get("keep-alive")
         .apply(
             KeepAliveRequest.builder()
                 .withSessionIds(none)
@@ -319,7 +335,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     VoteResponse response =
         (VoteResponse)
             invokeHandler(
-                "registerVoteHandler",
+                "vote",
                 VoteRequest.builder()
                     .withTerm(term)
                     .withCandidate(MemberId.from(candidate))
@@ -333,7 +349,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     PollResponse response =
         (PollResponse)
             invokeHandler(
-                "registerPollHandler",
+                "poll",
                 PollRequest.builder()
                     .withTerm(term)
                     .withCandidate(MemberId.from(candidate))
@@ -369,7 +385,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   AppendResponse append(AppendRequest request) throws Exception {
-    return (AppendResponse) invokeHandler("registerAppendHandler", request);
+    return (AppendResponse) invokeHandler("append", request);
   }
 
   /**
@@ -408,7 +424,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     Configuration members = configuration();
     return (ConfigureResponse)
         invokeHandler(
-            "registerConfigureHandler",
+            "configure",
             ConfigureRequest.builder()
                 .withTerm(term)
                 .withLeader(MemberId.from(leader))
@@ -423,7 +439,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
       throws Exception {
     return (InstallResponse)
         invokeHandler(
-            "registerInstallHandler",
+            "install",
             InstallRequest.builder()
                 .withTerm(term)
                 .withLeader(MemberId.from(leader))
@@ -437,7 +453,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
   }
 
   public InstallResponse install(InstallRequest chunk) throws Exception {
-    return (InstallResponse) invokeHandler("registerInstallHandler", chunk);
+    return (InstallResponse) invokeHandler("install", chunk);
   }
 
   /** Requests a snapshot. To complete it, the test must call {@link #tick} . */

@@ -1,9 +1,11 @@
 package io.ssyncd.log.atomix.guard;
 
 import io.atomix.cluster.MemberId;
+import io.atomix.cluster.messaging.ClusterCommunicationService;
 import io.atomix.protocols.raft.RaftError;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.partition.impl.RaftServerCommunicator;
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.CloseSessionRequest;
@@ -25,7 +27,6 @@ import io.atomix.protocols.raft.protocol.OpenSessionResponse;
 import io.atomix.protocols.raft.protocol.PollRequest;
 import io.atomix.protocols.raft.protocol.PollResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
-import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.protocol.ReconfigureRequest;
 import io.atomix.protocols.raft.protocol.ReconfigureResponse;
 import io.atomix.protocols.raft.protocol.TransferRequest;
@@ -33,6 +34,7 @@ import io.atomix.protocols.raft.protocol.TransferResponse;
 import io.atomix.protocols.raft.protocol.VoteRequest;
 import io.atomix.protocols.raft.protocol.VoteResponse;
 import io.atomix.protocols.raft.session.RaftSession;
+import io.atomix.utils.serializer.Serializer;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.LocalRaftRequestHandlers;
@@ -43,6 +45,7 @@ import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.server.RaftConfigurationReconciler;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.DurabilityGate;
+import io.ssyncd.log.atomix.storage.LogFiles;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -66,7 +69,7 @@ import org.slf4j.LoggerFactory;
  *       ExtraHeartbeats}.
  * </ul>
  */
-public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol {
+public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   /**
    * The error message for a host that tries to change the membership directly through Atomix's
    * protocol. Only ssyncd's {@link RaftConfigurationReconciler} may change the Raft configuration.
@@ -90,12 +93,13 @@ public final class SafetyEnforcingRaftProtocol extends ForwardingServerProtocol 
       voter -> CompletableFuture.completedFuture(null);
 
   public SafetyEnforcingRaftProtocol(
-      RaftServerProtocol delegate,
+      Serializer serializer,
+      ClusterCommunicationService messaging,
       LocalRaftRequestHandlers local,
       LastContactTracker lastContact,
       DurabilityGate durability,
       FlushMonitor flushes) {
-    super(delegate);
+    super(LogFiles.PREFIX, serializer, messaging);
     this.durability = durability;
     this.flushes = flushes;
     this.local = local;
