@@ -14,6 +14,7 @@ import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.JoinRequest;
 import io.atomix.protocols.raft.protocol.JoinResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
@@ -484,6 +485,8 @@ class AtomixGuardsTest {
                 members.put(
                     name, new TransportIdentity.MemberEndpoint(where.host(), where.port())));
     return new Transport(
-        new TransportIdentity(config.cluster(), self, members), (from, to) -> true);
+        new TransportIdentity(config.cluster(), self, members, null, Audience.OPERATOR),
+        List.of(),
+        (from, to) -> true);
   }
 }

@@ -8,6 +8,7 @@ import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.atomix.protocols.raft.cluster.impl.DefaultRaftMember;
 import io.atomix.protocols.raft.protocol.ConfigureRequest;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogConfig;
@@ -237,6 +238,8 @@ class AtomixMembersTest extends MembersContract {
                 members.put(
                     name, new TransportIdentity.MemberEndpoint(where.host(), where.port())));
     return new Transport(
-        new TransportIdentity(config.cluster(), config.member(), members), (from, to) -> true);
+        new TransportIdentity(config.cluster(), config.member(), members, null, Audience.OPERATOR),
+        List.of(),
+        (from, to) -> true);
   }
 }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogConfig;
@@ -64,7 +65,9 @@ class MemberShutdownTest {
             new TransportIdentity(
                 "end",
                 NAME,
-                Map.of(NAME, new TransportIdentity.MemberEndpoint(host, LoopbackNetwork.PORT))),
+                Map.of(NAME, new TransportIdentity.MemberEndpoint(host, LoopbackNetwork.PORT)),
+                null,
+                Audience.OPERATOR),
             config.allow(),
             NetworkFaultInjector.ALLOW_ALL);
     transport.start();

@@ -187,7 +187,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       // connection when it expires. Setting handshakeAbandoned makes the timer do so without a
       // warning.
       handshakeAbandoned = true;
-      context.pipeline().replace("split", "frames", newFrameDecoder());
+      context.pipeline().replace("split", "frames", TransportFrame.newFrameDecoder());
       var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
       context
           .pipeline()
@@ -209,17 +209,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       NettyChannels.close(older);
     }
     peerName = handshake.from();
-    context.pipeline().replace("split", "frames", newFrameDecoder());
+    context.pipeline().replace("split", "frames", TransportFrame.newFrameDecoder());
     var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
-  }
-
-  private static LengthFieldBasedFrameDecoder newFrameDecoder() {
-    return new LengthFieldBasedFrameDecoder(
-        TransportFrame.MAX_BYTES + TransportFrame.LENGTH_BYTES,
-        0,
-        TransportFrame.LENGTH_BYTES,
-        0,
-        4);
   }
 
   private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse rejection) {

@@ -6,7 +6,6 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInitializer;
 import io.netty.channel.SimpleChannelInboundHandler;
-import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import java.io.IOException;
@@ -509,14 +508,7 @@ final class OutboundConnection {
     public void onAccepted(Channel newChannel) {
       newChannel
           .pipeline()
-          .addLast(
-              "frames",
-              new LengthFieldBasedFrameDecoder(
-                  TransportFrame.MAX_BYTES + TransportFrame.LENGTH_BYTES,
-                  0,
-                  TransportFrame.LENGTH_BYTES,
-                  0,
-                  4))
+          .addLast("frames", TransportFrame.newFrameDecoder())
           .addLast("answers", new ResponseHandler());
       switchToNewChannel(newChannel, route());
     }

@@ -73,11 +73,6 @@ public final class Transport {
   private volatile @Nullable JoinService joinService;
   private volatile SubjectRouter router = new SubjectRouter() {};
 
-  /** Creates a plain-text transport that accepts connections only from the members' addresses. */
-  public Transport(TransportIdentity identity, NetworkFaultInjector partitionFilter) {
-    this(identity, List.of(), partitionFilter);
-  }
-
   /**
    * Creates a plain-text transport without authentication.
    *

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.net;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
@@ -96,5 +97,10 @@ record TransportFrame(byte frameType, long id, String subject, byte[] payload) {
     byte[] payload = new byte[in.readableBytes()];
     in.readBytes(payload);
     return new TransportFrame(kind, id, subject, payload);
+  }
+
+  /** Returns a handler that splits a byte stream into frames, and strips their length fields. */
+  static LengthFieldBasedFrameDecoder newFrameDecoder() {
+    return new LengthFieldBasedFrameDecoder(MAX_BYTES + LENGTH_BYTES, 0, LENGTH_BYTES, 0, 4);
   }
 }

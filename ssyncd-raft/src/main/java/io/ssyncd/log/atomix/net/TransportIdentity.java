@@ -34,20 +34,6 @@ public record TransportIdentity(
     members.keySet().forEach(name -> requireValidNameLength("member", name));
   }
 
-  /** Creates the identity of a member that listens on its address in {@code members}. */
-  public TransportIdentity(String cluster, String self, Map<String, MemberEndpoint> members) {
-    this(cluster, self, members, null);
-  }
-
-  /** Creates the identity of a member whose messages address an operator. */
-  public TransportIdentity(
-      String cluster,
-      String self,
-      Map<String, MemberEndpoint> members,
-      @Nullable MemberEndpoint listen) {
-    this(cluster, self, members, listen, Audience.OPERATOR);
-  }
-
   MemberEndpoint listenEndpoint() {
     return listen != null ? listen : Objects.requireNonNull(members.get(self));
   }

@@ -4,6 +4,7 @@ import static io.ssyncd.log.atomix.net.EchoTransports.echo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.tls.TestCertificates;
 import java.io.IOException;
@@ -60,7 +61,8 @@ class ConnectionFloodTest {
   }
 
   private Transport start(String name, String authentication) throws Exception {
-    TransportIdentity identity = new TransportIdentity("test", name, echoes.members);
+    TransportIdentity identity =
+        new TransportIdentity("test", name, echoes.members, null, Audience.OPERATOR);
     return echoes.startWithEchoHandler(
         switch (authentication) {
           case "TLS" ->
@@ -71,7 +73,7 @@ class ConnectionFloodTest {
                   NetworkFaultInjector.ALLOW_ALL);
           case "key" ->
               Transport.withSharedKey(identity, List.of(), key(), NetworkFaultInjector.ALLOW_ALL);
-          default -> new Transport(identity, NetworkFaultInjector.ALLOW_ALL);
+          default -> new Transport(identity, List.of(), NetworkFaultInjector.ALLOW_ALL);
         });
   }
 

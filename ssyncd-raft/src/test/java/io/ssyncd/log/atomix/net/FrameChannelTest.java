@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.tls.TestCertificates;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -63,7 +64,8 @@ class FrameChannelTest {
   }
 
   private Transport start(String name, boolean tls) throws Exception {
-    TransportIdentity identity = new TransportIdentity("test", name, echoes.members);
+    TransportIdentity identity =
+        new TransportIdentity("test", name, echoes.members, null, Audience.OPERATOR);
     return echoes.startWithEchoHandler(
         tls
             ? Transport.withTls(
@@ -71,6 +73,6 @@ class FrameChannelTest {
                 List.of(),
                 TestCertificates.forMember("test", name),
                 NetworkFaultInjector.ALLOW_ALL)
-            : new Transport(identity, NetworkFaultInjector.ALLOW_ALL));
+            : new Transport(identity, List.of(), NetworkFaultInjector.ALLOW_ALL));
   }
 }

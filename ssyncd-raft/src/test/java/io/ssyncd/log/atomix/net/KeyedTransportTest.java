@@ -10,6 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.buffer.UnpooledByteBufAllocator;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.SharedKey;
 import java.io.DataInputStream;
 import java.io.IOException;
@@ -52,7 +53,7 @@ class KeyedTransportTest {
   private Transport startWithKey(String name, String key) throws IOException {
     return echoes.startWithEchoHandler(
         Transport.withSharedKey(
-            new TransportIdentity("test", name, members),
+            new TransportIdentity("test", name, members, null, Audience.OPERATOR),
             List.of(),
             key(key),
             NetworkFaultInjector.ALLOW_ALL));
@@ -61,7 +62,9 @@ class KeyedTransportTest {
   private Transport startWithoutKey(String name) throws IOException {
     return echoes.startWithEchoHandler(
         new Transport(
-            new TransportIdentity("test", name, members), NetworkFaultInjector.ALLOW_ALL));
+            new TransportIdentity("test", name, members, null, Audience.OPERATOR),
+            List.of(),
+            NetworkFaultInjector.ALLOW_ALL));
   }
 
   private static long wrongKeys(Transport of) {

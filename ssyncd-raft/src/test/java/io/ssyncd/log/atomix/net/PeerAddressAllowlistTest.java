@@ -29,7 +29,8 @@ class PeerAddressAllowlistTest {
     Map<String, TransportIdentity.MemberEndpoint> endpoints =
         Map.of("a", new TransportIdentity.MemberEndpoint("localhost", 1));
     MemberAddressBook members =
-        new MemberAddressBook(new TransportIdentity("test", "a", endpoints), resolver::add);
+        new MemberAddressBook(
+            new TransportIdentity("test", "a", endpoints, null, Audience.OPERATOR), resolver::add);
     PeerAddressAllowlist allowed =
         new PeerAddressAllowlist("a", List.of(), members, Audience.OPERATOR);
     members.refreshAddresses();

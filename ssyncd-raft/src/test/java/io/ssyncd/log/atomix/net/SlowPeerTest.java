@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.tls.TestCertificates;
 import java.net.InetAddress;
@@ -46,7 +47,7 @@ class SlowPeerTest {
   private Transport start(String name) throws Exception {
     return echoes.startWithEchoHandler(
         Transport.withTls(
-            new TransportIdentity("test", name, echoes.members),
+            new TransportIdentity("test", name, echoes.members, null, Audience.OPERATOR),
             List.of(),
             TestCertificates.forMember("test", name),
             NetworkFaultInjector.ALLOW_ALL));

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.tls.CredentialsException;
@@ -50,7 +51,7 @@ class TlsTransportTest {
   private Transport start(String name, TlsFiles files) throws Exception {
     return echoes.startWithEchoHandler(
         Transport.withTls(
-            new TransportIdentity("test", name, members),
+            new TransportIdentity("test", name, members, null, Audience.OPERATOR),
             java.util.List.of(),
             files,
             NetworkFaultInjector.ALLOW_ALL));
@@ -190,7 +191,9 @@ class TlsTransportTest {
     Transport a =
         echoes.startWithEchoHandler(
             new Transport(
-                new TransportIdentity("test", "a", members), NetworkFaultInjector.ALLOW_ALL));
+                new TransportIdentity("test", "a", members, null, Audience.OPERATOR),
+                List.of(),
+                NetworkFaultInjector.ALLOW_ALL));
     awaitFailure(a, "b", "remote member uses TLS");
     assertThat(count(b, "mixed_transports")).isPositive();
   }
@@ -200,7 +203,9 @@ class TlsTransportTest {
     Transport b =
         echoes.startWithEchoHandler(
             new Transport(
-                new TransportIdentity("test", "b", members), NetworkFaultInjector.ALLOW_ALL));
+                new TransportIdentity("test", "b", members, null, Audience.OPERATOR),
+                List.of(),
+                NetworkFaultInjector.ALLOW_ALL));
     Transport a = start("a");
     awaitFailure(a, "b", "peer uses plain text");
     assertThat(count(b, "mixed_transports")).isPositive();

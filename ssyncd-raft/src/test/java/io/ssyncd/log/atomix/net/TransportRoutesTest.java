@@ -5,6 +5,7 @@ import static io.ssyncd.log.atomix.net.EchoTransports.echo;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import java.io.IOException;
@@ -13,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.awaitility.core.ThrowingRunnable;
@@ -150,7 +152,8 @@ class TransportRoutesTest {
       throws IOException {
     return transports.startWithEchoHandler(
         new Transport(
-            new TransportIdentity("test", name, configured, listen),
+            new TransportIdentity("test", name, configured, listen, Audience.OPERATOR),
+            List.of(),
             NetworkFaultInjector.ALLOW_ALL));
   }
 

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.utils.serializer.Serializer;
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.atomix.codec.FlushedAppend;
 import io.ssyncd.log.atomix.codec.WireFormat;
@@ -60,7 +61,10 @@ class TransportTest {
   private Transport start(String name, String cluster, NetworkFaultInjector partitionFilter)
       throws IOException {
     Transport transport =
-        new Transport(new TransportIdentity(cluster, name, members), partitionFilter);
+        new Transport(
+            new TransportIdentity(cluster, name, members, null, Audience.OPERATOR),
+            List.of(),
+            partitionFilter);
     transport.registerHandler(
         "echo",
         (from, bytes) ->
@@ -388,7 +392,10 @@ class TransportTest {
     Transport here = start("a");
     members.put("c", new TransportIdentity.MemberEndpoint("127.0.0.3", members.get("b").port()));
     Transport nonMember =
-        new Transport(new TransportIdentity("test", "c", members), NetworkFaultInjector.ALLOW_ALL);
+        new Transport(
+            new TransportIdentity("test", "c", members, null, Audience.OPERATOR),
+            List.of(),
+            NetworkFaultInjector.ALLOW_ALL);
     started.add(nonMember);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()
@@ -404,7 +411,7 @@ class TransportTest {
   void rejectsNonMemberEvenFromAnAllowedAddress() throws Exception {
     Transport here =
         new Transport(
-            new TransportIdentity("test", "a", members),
+            new TransportIdentity("test", "a", members, null, Audience.OPERATOR),
             List.of(io.ssyncd.log.AddressRange.parse("127.0.0.0/30")),
             NetworkFaultInjector.ALLOW_ALL);
     here.registerHandler("echo", (from, bytes) -> CompletableFuture.completedFuture(bytes));
@@ -412,7 +419,10 @@ class TransportTest {
     started.add(here);
     members.put("c", new TransportIdentity.MemberEndpoint("127.0.0.3", members.get("b").port()));
     Transport nonMember =
-        new Transport(new TransportIdentity("test", "c", members), NetworkFaultInjector.ALLOW_ALL);
+        new Transport(
+            new TransportIdentity("test", "c", members, null, Audience.OPERATOR),
+            List.of(),
+            NetworkFaultInjector.ALLOW_ALL);
     started.add(nonMember);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
     await()

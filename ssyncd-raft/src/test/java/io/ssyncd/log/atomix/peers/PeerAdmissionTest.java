@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.peers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.Audience;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
@@ -42,7 +43,13 @@ class PeerAdmissionTest {
             Durability.OS);
     Transport transport =
         new Transport(
-            new TransportIdentity("test", "a", Map.of("a", new MemberEndpoint(A.host(), A.port()))),
+            new TransportIdentity(
+                "test",
+                "a",
+                Map.of("a", new MemberEndpoint(A.host(), A.port())),
+                null,
+                Audience.OPERATOR),
+            List.of(),
             NetworkFaultInjector.ALLOW_ALL);
     ScheduledExecutorService thread = Executors.newSingleThreadScheduledExecutor();
     try {
