@@ -1,6 +1,7 @@
 package io.ssyncd.table;
 
 import io.ssyncd.log.Entry;
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.nio.charset.StandardCharsets;
@@ -8,7 +9,6 @@ import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.random.RandomGenerator;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -61,9 +61,8 @@ public record ClearOrPurgeWatermark(ClearOrPurgeTarget target, long atMs) {
       if (scope == null) {
         return new ClearOrPurgeTarget(kind.code(), 0);
       }
-      CRC32C hash = new CRC32C();
-      hash.update(scope.name().getBytes(StandardCharsets.UTF_8));
-      return new ClearOrPurgeTarget(kind.code(), (int) hash.getValue() | 1);
+      int hash = Checksums.crc32c(scope.name().getBytes(StandardCharsets.UTF_8));
+      return new ClearOrPurgeTarget(kind.code(), hash | 1);
     }
   }
 

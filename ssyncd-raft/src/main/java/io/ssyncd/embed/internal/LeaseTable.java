@@ -1,5 +1,6 @@
 package io.ssyncd.embed.internal;
 
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Comparator;
@@ -11,7 +12,6 @@ import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -41,9 +41,7 @@ public final class LeaseTable {
     }
 
     private long checksum() {
-      CRC32C checksum = new CRC32C();
-      checksum.update(encode());
-      return checksum.getValue();
+      return Integer.toUnsignedLong(Checksums.crc32c(encode()));
     }
   }
 

@@ -1,10 +1,10 @@
 package io.ssyncd.embed.internal;
 
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Comparator;
-import java.util.zip.CRC32C;
 
 /** An entry of a map. Its expiry is in cluster time, or {@link #NEVER}. */
 public record StoredEntry(Bytes map, Bytes key, Bytes value, long expiresAtMs) {
@@ -38,8 +38,6 @@ public record StoredEntry(Bytes map, Bytes key, Bytes value, long expiresAtMs) {
   }
 
   long checksum() {
-    CRC32C checksum = new CRC32C();
-    checksum.update(encode());
-    return checksum.getValue();
+    return Integer.toUnsignedLong(Checksums.crc32c(encode()));
   }
 }

@@ -1,11 +1,11 @@
 package io.ssyncd.log.file;
 
+import io.ssyncd.log.io.Checksums;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
-import java.util.zip.CRC32C;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -46,8 +46,6 @@ public final class ChecksumAttribute {
   }
 
   private static byte[] checksum(byte[] content) {
-    CRC32C crc = new CRC32C();
-    crc.update(content);
-    return ByteBuffer.allocate(Integer.BYTES).putInt((int) crc.getValue()).array();
+    return ByteBuffer.allocate(Integer.BYTES).putInt(Checksums.crc32c(content)).array();
   }
 }

@@ -1,12 +1,12 @@
 package io.ssyncd.log.tls;
 
+import io.ssyncd.log.io.Checksums;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
@@ -38,7 +38,7 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
    * error message is hashed instead.
    */
   public String fingerprint() {
-    MessageDigest digest = newSha256Digest();
+    MessageDigest digest = Checksums.sha256();
     for (Path file : List.of(certificate, key, ca)) {
       try {
         digest.update(read(file));
@@ -86,14 +86,6 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
       return byteOrderMark == 0xfeff || byteOrderMark == 0xfffe
           ? new String(bytes, StandardCharsets.UTF_16).getBytes(StandardCharsets.US_ASCII)
           : bytes;
-    }
-  }
-
-  private static MessageDigest newSha256Digest() {
-    try {
-      return MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("this Java runtime does not support SHA-256", e);
     }
   }
 }

@@ -3,19 +3,17 @@ package io.ssyncd.node.admin;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.table.SavedTable;
 import io.ssyncd.table.SavedTableReader;
 import io.ssyncd.table.StateBackup;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.security.DigestInputStream;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.Set;
 import java.util.TreeSet;
@@ -110,13 +108,7 @@ public final class BackupFile implements InitialState {
   }
 
   private static DigestInputStream open(Path file) throws IOException {
-    try {
-      MessageDigest digest = MessageDigest.getInstance("SHA-256");
-      InputStream in = Files.newInputStream(file);
-      return new DigestInputStream(in, digest);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("Every Java runtime must support SHA-256.", e);
-    }
+    return new DigestInputStream(Files.newInputStream(file), Checksums.sha256());
   }
 
   private static long fingerprintOf(DigestInputStream fullyRead) {

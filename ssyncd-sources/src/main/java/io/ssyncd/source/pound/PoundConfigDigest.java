@@ -1,10 +1,9 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.source.pound.FarmConfig.Backend;
 import io.ssyncd.source.pound.FarmConfig.Service;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
@@ -68,11 +67,7 @@ final class PoundConfigDigest {
 
   String toHex() {
     services.sort(null);
-    try {
-      byte[] all = String.join("\n\n", services).getBytes(StandardCharsets.UTF_8);
-      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(all));
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every JDK has SHA-256", e);
-    }
+    byte[] all = String.join("\n\n", services).getBytes(StandardCharsets.UTF_8);
+    return HexFormat.of().formatHex(Checksums.sha256().digest(all));
   }
 }

@@ -1,10 +1,9 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.session.HttpKey;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -184,12 +183,7 @@ final class PoundStableIdMapper {
   }
 
   private static long hashToStableId(String text) {
-    try {
-      byte[] digest =
-          MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
-      return ByteBuffer.wrap(digest).getInt() & HttpKey.MAX_ID;
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every JDK has SHA-256", e);
-    }
+    byte[] digest = Checksums.sha256().digest(text.getBytes(StandardCharsets.UTF_8));
+    return ByteBuffer.wrap(digest).getInt() & HttpKey.MAX_ID;
   }
 }

@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.base;
 
 import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -10,7 +11,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,7 +56,7 @@ public final class ChecksummedFile {
       int expected = all.getInt();
       byte[] content = new byte[all.remaining()];
       all.get(content);
-      if (checksum(content) != expected) {
+      if (Checksums.crc32c(content) != expected) {
         throw new IOException(file + " is damaged: its checksum is wrong");
       }
       return content;
@@ -107,7 +107,7 @@ public final class ChecksummedFile {
 
   private static byte[] withChecksum(byte[] content) {
     return ByteBuffer.allocate(Integer.BYTES + content.length)
-        .putInt(checksum(content))
+        .putInt(Checksums.crc32c(content))
         .put(content)
         .array();
   }
@@ -129,11 +129,5 @@ public final class ChecksummedFile {
     } catch (IOException e) {
       throw new UncheckedIOException("cannot sync the directory of " + file + " to disk", e);
     }
-  }
-
-  private static int checksum(byte[] content) {
-    CRC32C crc = new CRC32C();
-    crc.update(content, 0, content.length);
-    return (int) crc.getValue();
   }
 }

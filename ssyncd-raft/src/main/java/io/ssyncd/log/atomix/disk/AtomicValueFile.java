@@ -2,13 +2,13 @@ package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.io.Checksums;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
-import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -141,7 +141,7 @@ public final class AtomicValueFile implements AutoCloseable {
     }
     byte[] record = new byte[length];
     bytes.get(record);
-    int checksum = checksum(bytes.array(), bytes.position());
+    int checksum = Checksums.crc32c(bytes.array(), bytes.position());
     return bytes.getInt() == checksum ? new Slot(sequence, record) : null;
   }
 
@@ -154,13 +154,7 @@ public final class AtomicValueFile implements AutoCloseable {
     }
     ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + record.length + Integer.BYTES);
     bytes.putInt(MAGIC).putLong(sequence).putShort((short) record.length).put(record);
-    return bytes.putInt(checksum(bytes.array(), bytes.position())).flip();
-  }
-
-  private static int checksum(byte[] bytes, int length) {
-    CRC32C checksum = new CRC32C();
-    checksum.update(bytes, 0, length);
-    return (int) checksum.getValue();
+    return bytes.putInt(Checksums.crc32c(bytes.array(), bytes.position())).flip();
   }
 
   private static void writeFully(FileChannel channel, ByteBuffer bytes, long offset)

@@ -1,12 +1,12 @@
 package io.ssyncd.log.atomix.disk;
 
+import io.ssyncd.log.io.Checksums;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.Optional;
-import java.util.zip.CRC32C;
 
 /**
  * Stores the commit index, so that a restarted member can apply its log without a leader. Not
@@ -70,22 +70,21 @@ public final class CommitIndexFile implements Closeable {
     Content content =
         new Content(
             bytes.getLong(), bytes.getLong(), bytes.getLong(), bytes.getLong(), bytes.getLong());
-    return bytes.getInt() == checksum(bytes) ? Optional.of(content) : Optional.empty();
+    return bytes.getInt() == Checksums.crc32c(bytes.array(), CONTENT_BYTES)
+        ? Optional.of(content)
+        : Optional.empty();
   }
 
   /** Replaces the content with one system call, so that a killed process cannot tear it. */
   public void write(Content content) throws IOException {
     ByteBuffer bytes = ByteBuffer.allocate(CONTENT_BYTES + Integer.BYTES);
     bytes.putLong(content.index).putLong(content.term).putLong(content.lastLogTerm);
-    bytes.putLong(content.logEnd).putLong(content.boot).putInt(checksum(bytes));
+    bytes
+        .putLong(content.logEnd)
+        .putLong(content.boot)
+        .putInt(Checksums.crc32c(bytes.array(), CONTENT_BYTES));
     file.seek(0);
     file.write(bytes.array());
-  }
-
-  private static int checksum(ByteBuffer bytes) {
-    CRC32C checksum = new CRC32C();
-    checksum.update(bytes.array(), 0, CONTENT_BYTES);
-    return (int) checksum.getValue();
   }
 
   @Override
