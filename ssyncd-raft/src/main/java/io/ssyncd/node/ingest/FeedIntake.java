@@ -156,7 +156,6 @@ public final class FeedIntake implements PollingIntake {
   public boolean offer(Mutation mutation) {
     synchronized (pending) {
       if (closed) {
-        counters.countChangeReceivedAfterTermEnded();
         if (mutation instanceof Mutation.Put put) {
           uncommitted.accept(put.session());
         }

@@ -11,7 +11,6 @@ import java.util.concurrent.atomic.AtomicLong;
 public final class IngestQueueCounters {
   private final MemberRuntime runtime;
   private final AtomicLong overflows = new AtomicLong();
-  private final AtomicLong late = new AtomicLong();
   private final AtomicLong oversized = new AtomicLong();
   private final AtomicLong refused = new AtomicLong();
   private volatile int depth;
@@ -23,10 +22,6 @@ public final class IngestQueueCounters {
 
   void countOverflow() {
     overflows.incrementAndGet();
-  }
-
-  void countChangeReceivedAfterTermEnded() {
-    late.incrementAndGet();
   }
 
   /** Counts a change that was dropped because it does not fit into a log entry. */
@@ -50,10 +45,6 @@ public final class IngestQueueCounters {
 
   public long queueOverflowCount() {
     return overflows.get();
-  }
-
-  long changesReceivedAfterTermEnded() {
-    return late.get();
   }
 
   public long oversizedChangeCount() {

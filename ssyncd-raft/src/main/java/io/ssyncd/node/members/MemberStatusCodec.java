@@ -1,5 +1,8 @@
 package io.ssyncd.node.members;
 
+import static io.ssyncd.node.members.ReadinessCodec.putText;
+import static io.ssyncd.node.members.ReadinessCodec.readText;
+
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
@@ -199,7 +202,7 @@ public final class MemberStatusCodec {
     for (FaultReport.Fault fault : report.listed()) {
       ByteBuffer body = ByteBuffer.allocate(MAX_FAULT_BYTES);
       for (String text : List.of(fault.code(), fault.member(), fault.subject(), fault.text())) {
-        ReadinessCodec.putText(body, text);
+        putText(body, text);
       }
       if (to.position() + 3 + body.position() > end) {
         return;
@@ -241,7 +244,7 @@ public final class MemberStatusCodec {
     texts.addAll(report.sources());
     report.instances().forEach((key, held) -> texts.add((held ? "+" : "-") + key));
     ByteBuffer body = ByteBuffer.allocate(256 * texts.size());
-    texts.forEach(text -> ReadinessCodec.putText(body, text));
+    texts.forEach(text -> putText(body, text));
     if (to.remaining() >= 3 + body.position()) {
       putFieldHeader(to, VRRP, body.position()).put(body.flip());
     }
@@ -251,7 +254,7 @@ public final class MemberStatusCodec {
     List<String> texts = new ArrayList<>();
     Map<String, Boolean> instances = new TreeMap<>();
     while (body.hasRemaining()) {
-      String text = readName(body);
+      String text = readText(body);
       if (texts.size() >= 4 && (text.startsWith("+") || text.startsWith("-"))) {
         instances.put(text.substring(1), text.startsWith("+"));
       } else {
@@ -303,10 +306,6 @@ public final class MemberStatusCodec {
 
   private static long parseHexDigest(String text) {
     return Long.parseUnsignedLong(text, 16);
-  }
-
-  private static String formatDigestAsHex(long value) {
-    return HexFormat.of().toHexDigits(value);
   }
 
   private static byte[] truncateDigest(String digest) {
@@ -372,21 +371,24 @@ public final class MemberStatusCodec {
       from.position(from.position() + length);
       switch (tag) {
         case APPLIED -> applied = body.getLong();
-        case STATE -> state = parseState(readText(body));
+        case STATE -> state = parseState(readRemainingText(body));
         case HOLDS_VIP -> holdsVip = body.get() != 0;
         case SERVED_ALONE -> servedWithoutQuorum = body.get() != 0;
         case STARTED -> started = body.getLong();
         case PURGED -> purged = body.getLong();
         case FARM_PROBLEM -> {
           FarmHealth.FarmProblemType why = decodeProblem(body.get());
-          problems.put(readText(body), why);
+          problems.put(readRemainingText(body), why);
         }
-        case CONFIGURATION -> configurations.put(readName(body), readText(body));
-        case MAINTENANCE -> maintenance.put(readName(body), Bytes.read(body, body.remaining()));
+        case CONFIGURATION -> configurations.put(readText(body), readRemainingText(body));
+        case MAINTENANCE -> maintenance.put(readText(body), Bytes.read(body, body.remaining()));
         case MARK ->
             mark =
                 new MemberStatusMessage.StateDigest(
-                    body.getLong(), formatDigestAsHex(body.getLong()), body.get() != 0, scopes);
+                    body.getLong(),
+                    HexFormat.of().toHexDigits(body.getLong()),
+                    body.get() != 0,
+                    scopes);
         case MARKED_SCOPE -> readScopeDigest(body, scopes);
         case SUPPORTED_FORMATS -> {
           while (body.hasRemaining()) {
@@ -396,17 +398,17 @@ public final class MemberStatusCodec {
         case SERVICE -> services.put(body.get() & 0xff, Bytes.read(body, body.remaining()));
         case READINESS -> readiness = ReadinessCodec.decode(body);
         case PROBES -> probes = Bytes.read(body, body.remaining());
-        case PART -> parts.add(readName(body));
-        case KEEPALIVED_SUMMARY -> keepalivedSummary = readText(body);
-        case KEEPALIVED_UNCHECKED -> keepalivedUnchecked = readText(body);
+        case PART -> parts.add(readText(body));
+        case KEEPALIVED_SUMMARY -> keepalivedSummary = readRemainingText(body);
+        case KEEPALIVED_UNCHECKED -> keepalivedUnchecked = readRemainingText(body);
         case KEEPALIVED_RUNNING -> keepalivedRunning = true;
         case VRRP -> vrrp = readVrrp(body);
-        case RELEASE -> release = readName(body);
+        case RELEASE -> release = readText(body);
         case FAULT_COUNT -> faultCount = body.getInt();
         case FAULT ->
             faults.add(
                 new FaultReport.Fault(
-                    readName(body), readName(body), readName(body), readName(body)));
+                    readText(body), readText(body), readText(body), readText(body)));
         case HAS_RECORDS -> hasRecords = true;
         case ACTIVE_ACTIVE ->
             activeActive = new MemberStatusMessage.ActiveActive(body.getLong(), body.get() != 0);
@@ -452,11 +454,10 @@ public final class MemberStatusCodec {
   private static void readScopeDigest(
       ByteBuffer body, SortedMap<Scope, MarkedScopes.Marked> scopes) {
     int code = body.get();
-    var marked = new MarkedScopes.Marked(body.getLong(), formatDigestAsHex(body.getLong()));
-    for (Kind kind : Kind.values()) {
-      if (kind.code() == code) {
-        scopes.put(new Scope(kind, readText(body)), marked);
-      }
+    var marked =
+        new MarkedScopes.Marked(body.getLong(), HexFormat.of().toHexDigits(body.getLong()));
+    if (Kind.isCode(code)) {
+      scopes.put(new Scope(Kind.ofCode(code), readRemainingText(body)), marked);
     }
   }
 
@@ -484,17 +485,7 @@ public final class MemberStatusCodec {
         : FarmHealth.FarmProblemType.AWAY;
   }
 
-  /**
-   * Reads the length-prefixed name at the start of a field, and leaves the buffer at the payload.
-   */
-  private static String readName(ByteBuffer body) {
-    int length = body.get() & 0xff;
-    String name = readText(body.slice(body.position(), length));
-    body.position(body.position() + length);
-    return name;
-  }
-
-  private static String readText(ByteBuffer body) {
+  private static String readRemainingText(ByteBuffer body) {
     return StandardCharsets.UTF_8.decode(body.slice()).toString();
   }
 }

@@ -139,7 +139,8 @@ final class ReadinessCodec {
     return MemberReadiness.of(subjects);
   }
 
-  private static String readText(ByteBuffer from) {
+  /** Reads a text that {@link #putText} wrote. */
+  static String readText(ByteBuffer from) {
     byte[] bytes = new byte[from.get() & 0xff];
     from.get(bytes);
     return new String(bytes, StandardCharsets.UTF_8);

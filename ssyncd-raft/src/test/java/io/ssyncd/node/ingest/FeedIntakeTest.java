@@ -138,7 +138,6 @@ class FeedIntakeTest {
     intake.offer(put("k", 1));
     intake.close();
     assertThat(intake.offer(put("late", 1))).isTrue();
-    assertThat(counters.changesReceivedAfterTermEnded()).isEqualTo(1);
     assertThat(drainOneBatch(intake)).isFalse();
     assertThat(intake.isEmpty()).isTrue();
   }

@@ -15,10 +15,6 @@ public final class RaftThreadExecutor {
     this.context = context;
   }
 
-  public void execute(Runnable task) {
-    context.getThreadContext().execute(task);
-  }
-
   /**
    * Runs a task on the Raft thread and waits for it.
    *
@@ -27,16 +23,7 @@ public final class RaftThreadExecutor {
    * @throws IllegalStateException if the task throws, with that exception as the cause
    */
   public void runAndWait(Runnable task, Duration timeout) throws TimeoutException {
-    CompletableFuture<Void> done = new CompletableFuture<>();
-    execute(
-        () -> {
-          try {
-            task.run();
-            done.complete(null);
-          } catch (Throwable e) {
-            done.completeExceptionally(e);
-          }
-        });
+    CompletableFuture<Void> done = CompletableFuture.runAsync(task, context.getThreadContext());
     try {
       done.get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (InterruptedException e) {
