@@ -30,6 +30,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalInt;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -156,13 +157,16 @@ final class RecentWriteExecutor {
       table.retain(rows.keySet());
     }
     table.retainRestoredRows(rows);
-    XtRecentLimitationReporter notes = new XtRecentLimitationReporter(module, table.name(), tally);
+
     JiffiesMoment moment = null;
     try {
       moment = entries.isEmpty() && rows.isEmpty() ? null : tables.clock().moment();
     } catch (IOException e) {
       if (!entries.isEmpty()) {
-        notes.addNoteOnUnreadableJiffies(e);
+        tally.note(
+            "ssyncd cannot restore the age of xt_recent entries. It writes only the entries that"
+                + " the kernel table lacks, and marks them as last seen now. Cause: "
+                + e.getMessage());
         warnings.warn(KernelWarning.JIFFIES_CLOCK.code(), "", String.valueOf(e.getMessage()));
       }
     }
@@ -185,11 +189,9 @@ final class RecentWriteExecutor {
             module.room(),
             tables.nowMs());
     RecentWritePlan plan = RecentWritePlan.compute(entries, rows, context);
-    notes
-        .checkEntriesAgainstModuleLimits(entries)
-        .ifPresent(text -> warnings.warn(KernelWarning.TABLE_LIMIT.code(), table.name(), text));
-    notes.addLimitationNotes(plan, context);
-    addPlannedCountsToReport(plan, table.name(), context.capacity(), tally);
+    reportModuleLimits(table.name(), entries, tally);
+    plan.reportLimitations(context, tally);
+    plan.reportCounts(table.name(), context.capacity(), tally);
     if (order.dryRun()) {
       tally.applied(plan.entriesToWrite().size());
       reportPlannedActions(plan, context.moment(), tally);
@@ -199,7 +201,7 @@ final class RecentWriteExecutor {
       enableDeletionReplicationIfLeader(table);
 
       emptied.recordWrite(table, order.table().isLastKnown());
-      notes.addRowExpiryNote(removals.countRowsAwaitingRemoval(table), context.policy());
+      addRowExpiryNote(removals.countRowsAwaitingRemoval(table), context.policy(), tally);
     }
     return order.isStandbySync() || order.dryRun()
         ? tally.report()
@@ -309,25 +311,6 @@ final class RecentWriteExecutor {
     if (!order.isStandbySync() && !order.fence().equals(WriteOrder.Fence.NONE)) {
       table.truthFor(order.fence());
     }
-  }
-
-  private static void addPlannedCountsToReport(
-      RecentWritePlan plan, String table, int capacity, ScopeReport.Tally tally) {
-    tally
-        .unchanged(plan.upToDateEntryCount())
-        .removed(plan.plannedEvictionCount() + plan.obsoleteRowsToRemove().size())
-        .extra(plan.localOnlyRowsToKeep().size())
-        .refused(
-            Reason.EXPIRED,
-            plan.expiredEntryCount(),
-            "the entries are older than the persistence time (recent.policies) of the table "
-                + table)
-        .refused(
-            Reason.TABLE_FULL,
-            plan.overflowEntryCount(),
-            "the table is limited to "
-                + capacity
-                + " entries (ip_list_tot); ssyncd keeps the newest entries");
   }
 
   private static ScopeReport logWriteReport(ScopeReport report, XtRecentCommandFormat writeFormat) {
@@ -461,5 +444,55 @@ final class RecentWriteExecutor {
         : "the kernel's entry is older by "
             + (planned.entry().lastSeenMs() - clockReference.toWallMs(row.lastSeen()))
             + " ms";
+  }
+
+  /**
+   * Adds notes for entries that exceed the module's limits, and warns if the table is too small.
+   */
+  private void reportModuleLimits(
+      String table, List<RecentEntry> entries, ScopeReport.Tally tally) {
+    OptionalInt stamps = module.stampsPerEntry();
+    int capacity = module.room();
+    if (stamps.isPresent()) {
+      int ring = Math.max(1, Integer.highestOneBit(stamps.getAsInt() * 2 - 1));
+      long longer = entries.stream().filter(entry -> entry.stamps() > ring).count();
+      if (longer > 0) {
+        tally.note(
+            longer
+                + " replicated entries have more hits than xt_recent stores per entry on this host"
+                + " (ip_pkt_list_tot = "
+                + stamps.getAsInt()
+                + ").");
+      }
+    }
+    if (entries.size() <= capacity) {
+      return;
+    }
+    String text =
+        "The replicated state has "
+            + entries.size()
+            + " entries for the xt_recent table "
+            + table
+            + ", but ip_list_tot is "
+            + capacity
+            + " on this host. Raise this module parameter.";
+    tally.note(text);
+    warnings.warn(KernelWarning.TABLE_LIMIT.code(), table, text);
+  }
+
+  /**
+   * Notes in the write report how many rows ssyncd must expire itself. These rows were written with
+   * the current time instead of the client's last-seen time, so the kernel would keep them too
+   * long.
+   */
+  private static void addRowExpiryNote(long rows, TablePolicy policy, ScopeReport.Tally tally) {
+    if (rows > 0 && policy.persistence().isPresent()) {
+      tally.note(
+          rows
+              + " entries were written with the current time as their last-seen time, so the kernel"
+              + " would keep them too long. ssyncd removes each of them "
+              + policy.persistence().get().toSeconds()
+              + " s after its client was really last seen.");
+    }
   }
 }

@@ -1,5 +1,7 @@
 package io.ssyncd.sink.recent;
 
+import io.ssyncd.node.Reason;
+import io.ssyncd.node.ScopeReport;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.recent.JiffiesMoment;
 import io.ssyncd.source.recent.JiffiesWidth;
@@ -31,14 +33,30 @@ final class RecentWritePlan {
   private final List<RecentAddress> stale = new ArrayList<>();
   private final List<RecentEntryToWrite> adopted = new ArrayList<>();
   private final List<RecentRow> inPlace = new ArrayList<>();
+
+  /** The entries whose kernel row is already up to date or newer. */
   private long unchanged;
+
   private long expired;
   private long expiredRowCount;
+
+  /** The obsolete rows whose entries are no longer in the replicated state. */
   private long deletedRowCount;
+
+  /** The entries that are skipped because another of the farm's tables has a newer one. */
   private long movedClientCount;
+
+  /**
+   * The entries that are skipped because they were just deleted from this leader's kernel table.
+   * They stay in the replicated state until the deletion is committed.
+   */
   private long deletedLocallyCount;
+
   private long noSpaceCount;
+
+  /** The rows that are not in the replicated state, and are evicted to make space. */
   private long removed;
+
   private final List<RecentAddress> extras = new ArrayList<>();
 
   private RecentWritePlan() {}
@@ -80,54 +98,6 @@ final class RecentWritePlan {
 
   List<RecentRow> upToDateRows() {
     return inPlace;
-  }
-
-  long expiredRowCount() {
-    return expiredRowCount;
-  }
-
-  /**
-   * Returns how many of the obsolete rows are removed because their entries are no longer in the
-   * replicated state.
-   */
-  long replicatedDeletionCount() {
-    return deletedRowCount;
-  }
-
-  /** Returns the number of entries whose kernel row is already up to date or newer. */
-  long upToDateEntryCount() {
-    return unchanged;
-  }
-
-  long expiredEntryCount() {
-    return expired;
-  }
-
-  /**
-   * Returns the number of entries that are not written because another table of the farm has a
-   * newer entry for the client.
-   */
-  long supersededEntryCount() {
-    return movedClientCount;
-  }
-
-  /**
-   * Returns the number of entries that are skipped because they were just deleted from this
-   * leader's kernel table. They stay in the replicated state until the deletion is committed.
-   */
-  long locallyDeletedEntryCount() {
-    return deletedLocallyCount;
-  }
-
-  long overflowEntryCount() {
-    return noSpaceCount;
-  }
-
-  /**
-   * Returns the number of rows that are not in the replicated state and are evicted to make space.
-   */
-  long plannedEvictionCount() {
-    return removed;
   }
 
   List<RecentAddress> localOnlyRowsToKeep() {
@@ -407,6 +377,82 @@ final class RecentWritePlan {
           writes.add(new RecentEntryToWrite(entry, candidate.address(), candidate.row()));
         }
       }
+    }
+  }
+
+  /** Adds the numbers of unchanged, removed and refused entries to the write report. */
+  void reportCounts(String table, int capacity, ScopeReport.Tally tally) {
+    tally
+        .unchanged(unchanged)
+        .removed(removed + stale.size())
+        .extra(extras.size())
+        .refused(
+            Reason.EXPIRED,
+            expired,
+            "the entries are older than the persistence time (recent.policies) of the table "
+                + table)
+        .refused(
+            Reason.TABLE_FULL,
+            noSpaceCount,
+            "the table is limited to "
+                + capacity
+                + " entries (ip_list_tot); ssyncd keeps the newest entries");
+  }
+
+  /**
+   * Adds notes to the write report that explain what the kernel module cannot restore, and why
+   * entries are skipped or removed.
+   */
+  void reportLimitations(PlanContext context, ScopeReport.Tally tally) {
+    if (deletedRowCount > 0) {
+      tally.note(
+          deletedRowCount
+              + " entries are removed from the kernel, because they are no longer in the replicated"
+              + " state.");
+    }
+    if (deletedLocallyCount > 0) {
+      tally.note(
+          deletedLocallyCount
+              + " entries were deleted from the kernel table by a user or another program. ssyncd"
+              + " replicates these deletions, so the entries are not restored.");
+    }
+    if (context.writeFormat() == XtRecentCommandFormat.LEGACY) {
+      tally.note(
+          "This host's xt_recent module is patched with the legacy restore command of the C++"
+              + " ssyncd. That command restores at most "
+              + LegacyModuleRecentWriter.MAX_STAMPS
+              + " hits per IPv4 entry, and only the address of an IPv6 entry.");
+    }
+    if (context.writeFormat() != XtRecentCommandFormat.STOCK) {
+      return;
+    }
+    tally.note(
+        context.policy().hits() == TablePolicy.Hits.REPLAY
+            ? "The stock xt_recent module cannot restore ages or TTLs, so every hit is restored"
+                + " with the current time as its timestamp."
+            : "The stock xt_recent module cannot restore ages, hit counts or TTLs, so each entry is"
+                + " restored as one hit at the current time.");
+    if (context.policy().persistence().isEmpty() && !writes.isEmpty()) {
+      tally.note(
+          "recent.policies sets no persistence time (seconds) for this table, so entries of any age"
+              + " are written to the kernel.");
+    }
+    long movedClients = stale.size() - expiredRowCount - deletedRowCount;
+    if (movedClients > 0) {
+      tally.note(
+          movedClients
+              + " entries that ssyncd wrote are removed, because their clients have since moved to"
+              + " another backend and have newer entries in that backend's xt_recent table.");
+    }
+    if (expiredRowCount > 0) {
+      tally.note(
+          expiredRowCount + " entries that ssyncd wrote are removed, because they have expired.");
+    }
+    if (movedClientCount > 0) {
+      tally.note(
+          movedClientCount
+              + " entries are not written, because their clients have since moved to another"
+              + " backend and have newer entries in that backend's xt_recent table.");
     }
   }
 }
