@@ -36,10 +36,7 @@ final class LegacyDeletionDelayQueue {
    *     deleted the record
    */
   void add(SessionKey key, long dueMs, long masterLastUsedMs) {
-    if (pending.containsKey(key)) {
-      return;
-    }
-    if (pending.size() >= capacity) {
+    if (pending.containsKey(key) || pending.size() >= capacity) {
       return;
     }
     pending.put(key, new DeferredDeletion(dueMs, masterLastUsedMs));
@@ -47,16 +44,8 @@ final class LegacyDeletionDelayQueue {
   }
 
   /**
-   * Cancels the deletion of a record that has reappeared, and returns whether a deletion was
-   * pending.
-   */
-  boolean cancelDeletionIfPending(SessionKey key) {
-    return remove(key);
-  }
-
-  /**
-   * Returns the keys whose delay has elapsed. They stay pending until {@link
-   * #removeProcessedDeletion} or {@link #discardAllInServiceOrTable} is called.
+   * Returns the keys whose delay has elapsed. They stay pending until {@link #remove} or {@link
+   * #discardAllInServiceOrTable} is called.
    */
   List<SessionKey> keysDueForDeletion(long nowMs) {
     List<SessionKey> now = new ArrayList<>();
@@ -78,11 +67,6 @@ final class LegacyDeletionDelayQueue {
         .masterLastUsedMs();
   }
 
-  /** Removes a pending deletion that was applied or rejected. */
-  void removeProcessedDeletion(SessionKey key) {
-    boolean unused = remove(key);
-  }
-
   int countInServiceOrTable(ImportedRecordGroup group) {
     return countByGroup.getOrDefault(group, 0);
   }
@@ -102,15 +86,13 @@ final class LegacyDeletionDelayQueue {
     return before - pending.size();
   }
 
-  /** Discards all pending deletions and returns their number. */
-  int discardAll() {
-    int dropped = pending.size();
+  void discardAll() {
     pending.clear();
     countByGroup.clear();
-    return dropped;
   }
 
-  private boolean remove(SessionKey key) {
+  /** Removes a deletion that was applied, rejected or cancelled. Returns whether it was pending. */
+  boolean remove(SessionKey key) {
     if (pending.remove(key) == null) {
       return false;
     }

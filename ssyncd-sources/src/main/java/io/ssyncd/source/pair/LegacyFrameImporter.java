@@ -85,7 +85,7 @@ final class LegacyFrameImporter {
     for (SessionKey key : pendingDeletions.keysDueForDeletion(Long.MAX_VALUE)) {
       countersFor(key).kept++;
     }
-    int unused = pendingDeletions.discardAll();
+    pendingDeletions.discardAll();
   }
 
   /**
@@ -102,14 +102,10 @@ final class LegacyFrameImporter {
       importRecentEntry(entry, isLiveUpdate);
     } else if (frame instanceof PairFrame.SessionGone gone) {
       sessions.counters.frames++;
-      onRecordDeletedByLegacyMaster(
-          gone.key(),
-          sessions.hasReplicatedSessionExpired(gone.key())
-              ? DeletionTiming.IMMEDIATE
-              : DeletionTiming.DELAYED);
+      onRecordDeletedByLegacyMaster(gone.key(), sessions.hasReplicatedSessionExpired(gone.key()));
     } else if (frame instanceof PairFrame.EntryGone gone) {
       entries.counters.frames++;
-      onRecordDeletedByLegacyMaster(gone.key(), DeletionTiming.DELAYED);
+      onRecordDeletedByLegacyMaster(gone.key(), /* expired= */ false);
     } else if (frame instanceof PairFrame.FarmCleared) {
       clears++;
     } else if (frame instanceof PairFrame.Refused refused) {
@@ -132,7 +128,7 @@ final class LegacyFrameImporter {
       countAsImportedIfKnown(key);
       return;
     }
-    submitMutationBlocking(PoundSessionImporter.toPutMutation(session));
+    submitMutationBlocking(new Mutation.Put(session));
     countRecordAsAddedOrUpdated(key);
   }
 
@@ -161,7 +157,7 @@ final class LegacyFrameImporter {
   }
 
   private void cancelDeletion(SessionKey key) {
-    if (pendingDeletions.cancelDeletionIfPending(key)) {
+    if (pendingDeletions.remove(key)) {
       countersFor(key).kept++;
     }
   }
@@ -184,14 +180,15 @@ final class LegacyFrameImporter {
     }
   }
 
-  private void onRecordDeletedByLegacyMaster(SessionKey key, DeletionTiming timing)
+  /** Deletes an expired record at once, and any other record after the configured delay. */
+  private void onRecordDeletedByLegacyMaster(SessionKey key, boolean expired)
       throws ImportOverException {
     boolean waits = key instanceof RecentKey recent && entries.hasJiffiesTimestampsFor(recent);
     if (keyMapper.findReplicatedRecord(key) == null && !importedKeys.contains(key) && !waits) {
       countersFor(key).unchanged++;
       return;
     }
-    if (timing == DeletionTiming.IMMEDIATE) {
+    if (expired) {
       deleteReplicatedRecord(key);
     } else {
       pendingDeletions.add(
@@ -255,10 +252,10 @@ final class LegacyFrameImporter {
       if (waiting > 1 && importedKeys.count(part) <= waiting) {
         countersFor(key).kept += pendingDeletions.discardAllInServiceOrTable(part);
       } else if (wasRecordUsedMoreRecentlyInCluster(key)) {
-        pendingDeletions.removeProcessedDeletion(key);
+        pendingDeletions.remove(key);
         countersFor(key).kept++;
       } else {
-        pendingDeletions.removeProcessedDeletion(key);
+        pendingDeletions.remove(key);
         deleteReplicatedRecord(key);
       }
     }
@@ -325,18 +322,5 @@ final class LegacyFrameImporter {
         Kind.HTTP, sessions.counters.toImportReportCounts(pendingDeletions.size() - heldEntries));
     counts.put(Kind.RECENT, entries.counters.toImportReportCounts(heldEntries));
     return counts;
-  }
-
-  /**
-   * Specifies whether a deletion that the legacy master reports is applied to the cluster
-   * immediately or after a delay.
-   */
-  private enum DeletionTiming {
-    /**
-     * The deletion is applied immediately, because the record has reached the end of its lifetime.
-     */
-    IMMEDIATE,
-    /** The deletion is held back for the configured time. */
-    DELAYED
   }
 }

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.util.function.Function;
 
 /** Parses the fields of one complete frame of the legacy pair protocol. Not thread-safe. */
 final class LegacyFrameParser {
@@ -91,7 +92,7 @@ final class LegacyFrameParser {
     if (in.get() != LegacyFrameFormat.FAMILY_IPV4) {
       throw new FrameRefusedException("family");
     }
-    Bytes address = readBytes(in, 4);
+    Bytes address = Bytes.read(in, 4);
     int index = 0;
     int ttl = 0;
     long[] jiffies = {};
@@ -137,15 +138,11 @@ final class LegacyFrameParser {
     }
   }
 
-  private interface FarmOrTableNameParser {
-    Scope parse(String name);
-  }
-
   private static void requireValidFarmOrTableName(
-      FarmOrTableNameParser nameParser, String name, String refusalReason)
+      Function<String, Scope> nameParser, String name, String refusalReason)
       throws FrameRefusedException {
     try {
-      Scope unused = nameParser.parse(name);
+      Scope unused = nameParser.apply(name);
     } catch (IllegalArgumentException e) {
       throw new FrameRefusedException(refusalReason);
     }
@@ -156,7 +153,7 @@ final class LegacyFrameParser {
    * contain no NUL.
    */
   private static Bytes readCString(ByteBuffer in, String fieldName) throws FrameRefusedException {
-    Bytes text = readBytes(in, in.get() & 0xff);
+    Bytes text = Bytes.read(in, in.get() & 0xff);
     if (text.length() == 0) {
       throw new FrameRefusedException("empty-" + fieldName);
     }
@@ -168,25 +165,15 @@ final class LegacyFrameParser {
     return text;
   }
 
-  private static Bytes readBytes(ByteBuffer in, int length) {
-    if (in.remaining() < length) {
-      throw new BufferUnderflowException();
-    }
-    return Bytes.read(in, length);
-  }
-
   private static String readName(ByteBuffer in, int length, String refusalReason)
       throws FrameRefusedException {
     if (length < 0) {
       throw new FrameRefusedException(refusalReason);
     }
-    if (in.remaining() < length) {
-      throw new BufferUnderflowException();
-    }
-    ByteBuffer utf8 = in.slice(in.position(), length);
-    in.position(in.position() + length);
+    byte[] utf8 = new byte[length];
+    in.get(utf8);
     try {
-      return StandardCharsets.UTF_8.newDecoder().decode(utf8).toString();
+      return StandardCharsets.UTF_8.newDecoder().decode(ByteBuffer.wrap(utf8)).toString();
     } catch (CharacterCodingException e) {
       throw new FrameRefusedException(refusalReason);
     }

@@ -3,7 +3,6 @@ package io.ssyncd.source.pair;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.session.Mutation;
 import io.ssyncd.source.pound.FarmConfig;
 import java.util.HashMap;
 import java.util.Map;
@@ -151,9 +150,5 @@ final class PoundSessionImporter {
    */
   OptionalLong estimatedLegacyMasterClockLagMs() {
     return lagMs == Long.MAX_VALUE ? OptionalLong.empty() : OptionalLong.of(lagMs);
-  }
-
-  static Mutation toPutMutation(HttpSession session) {
-    return new Mutation.Put(session);
   }
 }

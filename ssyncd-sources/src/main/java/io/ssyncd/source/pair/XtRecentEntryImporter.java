@@ -77,7 +77,7 @@ final class XtRecentEntryImporter {
 
   /** Returns why an entry's timestamp is implausible, or null if the entry is acceptable. */
   @Nullable String rejectionReason(PairFrame.Entry frame) {
-    long[] stamps = orderTimestampsOldestFirst(frame.jiffies(), frame.index());
+    long[] stamps = orderTimestampsOldestFirst(frame.jiffies());
     return jiffies.rejectionReason(stamps[stamps.length - 1], clock.millis(), clock.steadyMillis());
   }
 
@@ -98,7 +98,7 @@ final class XtRecentEntryImporter {
    * already stored.
    */
   boolean tryDeferTimestampConversion(PairFrame.Entry frame) {
-    EntryWithJiffiesTimestamps row = storeDumpEntry(frame);
+    EntryWithJiffiesTimestamps row = trackReceivedEntry(frame, /* isLiveUpdate= */ false);
     if (row == null) {
       return false;
     }
@@ -118,8 +118,7 @@ final class XtRecentEntryImporter {
     EntryWithJiffiesTimestamps row = trackReceivedEntry(frame, isLiveUpdate);
     if (row == null) {
       row =
-          new EntryWithJiffiesTimestamps(
-              frame.ttl(), orderTimestampsOldestFirst(frame.jiffies(), frame.index()));
+          new EntryWithJiffiesTimestamps(frame.ttl(), orderTimestampsOldestFirst(frame.jiffies()));
     }
     return toWallClockEntryIfChanged(frame.key(), row);
   }
@@ -168,14 +167,10 @@ final class XtRecentEntryImporter {
     return again;
   }
 
-  /** Stores an entry from the legacy master's dump. Returns null if the capacity is reached. */
-  private @Nullable EntryWithJiffiesTimestamps storeDumpEntry(PairFrame.Entry frame) {
-    return trackReceivedEntry(frame, /* isLiveUpdate= */ false);
-  }
-
+  /** Returns null if the capacity is reached. */
   private @Nullable EntryWithJiffiesTimestamps trackReceivedEntry(
       PairFrame.Entry frame, boolean isLiveUpdate) {
-    long[] stamps = orderTimestampsOldestFirst(frame.jiffies(), frame.index());
+    long[] stamps = orderTimestampsOldestFirst(frame.jiffies());
     jiffies.addSample(
         stamps[stamps.length - 1], clock.millis(), clock.steadyMillis(), isLiveUpdate);
     EntryWithJiffiesTimestamps row = rawEntries.get(frame.key());
@@ -239,21 +234,13 @@ final class XtRecentEntryImporter {
   }
 
   /**
-   * Returns the timestamps of an xt_recent ring buffer, oldest first. The ring is read starting at
-   * {@code oldestIndex}. That index can be wrong for a large ring, so the result is sorted if it is
-   * not ascending. Sorting gives the right order, because a 64-bit jiffies counter does not wrap.
+   * Returns the timestamps of an xt_recent ring buffer, oldest first. The frame's index can be
+   * wrong for a large ring. Sorting gives the right order, because a 64-bit jiffies counter does
+   * not wrap.
    */
-  static long[] orderTimestampsOldestFirst(long[] ring, int oldestIndex) {
-    long[] turned = new long[ring.length];
-    int from = oldestIndex < ring.length ? oldestIndex : 0;
-    boolean ascending = true;
-    for (int i = 0; i < ring.length; i++) {
-      turned[i] = ring[(from + i) % ring.length];
-      ascending &= i == 0 || turned[i] >= turned[i - 1];
-    }
-    if (!ascending) {
-      Arrays.sort(turned);
-    }
-    return turned;
+  static long[] orderTimestampsOldestFirst(long[] ring) {
+    long[] sorted = ring.clone();
+    Arrays.sort(sorted);
+    return sorted;
   }
 }

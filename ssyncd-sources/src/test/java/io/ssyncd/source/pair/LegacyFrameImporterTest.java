@@ -342,11 +342,11 @@ class LegacyFrameImporterTest {
 
   @Test
   void ordersPacketTimestampsOfAnEntryOldestFirst() {
-    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 1))
+    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}))
         .containsExactly(5, 6, 7);
-    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {5, 6, 7}, 3))
+    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {5, 6, 7}))
         .containsExactly(5, 6, 7);
-    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {7, 5, 6}, 0))
+    assertThat(XtRecentEntryImporter.orderTimestampsOldestFirst(new long[] {6, 7, 5}))
         .containsExactly(5, 6, 7);
   }
 
