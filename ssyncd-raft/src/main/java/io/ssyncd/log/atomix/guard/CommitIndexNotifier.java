@@ -8,7 +8,6 @@ import io.atomix.protocols.raft.protocol.AppendRequest;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.utils.concurrent.Scheduled;
 import java.time.Duration;
-import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -156,7 +155,12 @@ public final class CommitIndexNotifier {
       if (selected.test(name)
           && sentCommitIndexes.getOrDefault(name, 0L) < index
           && membersInFlight.add(name)) {
-        request = request == null ? buildEmptyAppendRequest(index) : request;
+        // The entry at the commit index has the current term, because a leader advances that index
+        // only to entries of its own term (Raft paper, section 5.4.2).
+        request =
+            request == null
+                ? LeaderHeartbeats.emptyAppend(context, index, latestCommitTerm)
+                : request;
         sentCommitIndexes.put(name, index);
         var unused =
             send.apply(name, request)
@@ -174,25 +178,5 @@ public final class CommitIndexNotifier {
     } else if (latestCommitIndex > sentCommitIndex) {
       context.getThreadContext().execute(() -> sendCommitIndexTo(member::equals));
     }
-  }
-
-  /**
-   * Builds an AppendEntries request without entries that tells a follower the commit index. The
-   * request uses that index as prevLogIndex and the current term as prevLogTerm. The term is
-   * correct because a leader advances the commit index only to entries of its own term (Raft paper,
-   * section 5.4.2).
-   */
-  private AppendRequest buildEmptyAppendRequest(long index) {
-    return AppendRequest.builder()
-        .withTerm(context.getTerm())
-        .withLeader(context.getCluster().getMember().memberId())
-        .withPrevLogIndex(index)
-        .withPrevLogTerm(context.getTerm())
-        .withEntries(
-            // Collections.emptyList() is used because its class is registered with Kryo, unlike the
-            // class of List.of().
-            Collections.emptyList())
-        .withCommitIndex(index)
-        .build();
   }
 }

@@ -146,7 +146,7 @@ public final class ElectionEligibility {
    */
   CompletableFuture<AppendResponse> applyAppendedRaftConfigurations(
       AppendRequest request, AppendResponse response) {
-    if (!isOk(response)
+    if (response.status() != RaftResponse.Status.OK
         || !response.succeeded()
         || !RaftConfigurationTracker.containsConfiguration(request.entries())) {
       return CompletableFuture.completedFuture(response);
@@ -206,9 +206,5 @@ public final class ElectionEligibility {
               }
             });
     return done;
-  }
-
-  private static boolean isOk(RaftResponse response) {
-    return response.status() == RaftResponse.Status.OK;
   }
 }

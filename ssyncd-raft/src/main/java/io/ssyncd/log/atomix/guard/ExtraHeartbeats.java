@@ -91,15 +91,7 @@ public final class ExtraHeartbeats {
     }
     state =
         new LeaderState(
-            AppendRequest.builder()
-                .withTerm(context.getTerm())
-                .withLeader(context.getCluster().getMember().memberId())
-                .withPrevLogIndex(0)
-                .withPrevLogTerm(0)
-                // The class of List.of() is not registered with Kryo.
-                .withEntries(Collections.emptyList())
-                .withCommitIndex(context.getCommitIndex())
-                .build(),
+            LeaderHeartbeats.emptyAppend(context, 0, 0),
             Lists.map(
                 context.getCluster().getRemoteMemberStates(),
                 member -> member.getMember().memberId()),

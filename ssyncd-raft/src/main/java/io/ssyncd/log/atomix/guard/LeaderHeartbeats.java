@@ -142,17 +142,7 @@ public final class LeaderHeartbeats {
     long index = context.getCommitIndex();
     // A leader starts its term with an entry, so its last entry has the current term.
     CompletableFuture<Boolean> accepted =
-        caughtUp
-            ? directSender.send(
-                name,
-                new AppendRequest(
-                    term,
-                    context.getCluster().getMember().memberId().id(),
-                    index,
-                    term,
-                    Collections.emptyList(),
-                    index))
-            : null;
+        caughtUp ? directSender.send(name, emptyAppend(context, index, term)) : null;
     if (accepted == null) {
       leader.sendAppend(member);
       return;
@@ -168,6 +158,19 @@ public final class LeaderHeartbeats {
                     .execute(() -> onDirectHeartbeatFailed(member, term, error == null));
               }
             });
+  }
+
+  /** Builds an AppendEntries request without entries, which carries the leader's commit index. */
+  static AppendRequest emptyAppend(RaftContext leader, long prevLogIndex, long prevLogTerm) {
+    String name = leader.getCluster().getMember().memberId().id();
+    // The class of List.of() is not registered with Kryo.
+    return new AppendRequest(
+        leader.getTerm(),
+        name,
+        prevLogIndex,
+        prevLogTerm,
+        Collections.emptyList(),
+        leader.getCommitIndex());
   }
 
   private boolean isCaughtUp(RaftMemberContext member) {

@@ -4,6 +4,7 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
 import io.netty.buffer.UnpooledByteBufAllocator;
+import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.SharedKey;
 import java.io.DataInputStream;
 import java.io.EOFException;
@@ -124,7 +125,6 @@ public final class ClusterJoinClient {
   }
 
   private static String formatAddress(InetSocketAddress address) {
-    String host = address.getHostString();
-    return (host.indexOf(':') >= 0 ? "[" + host + "]" : host) + ":" + address.getPort();
+    return new LogConfig.MemberAddress(address.getHostString(), address.getPort()).text();
   }
 }
