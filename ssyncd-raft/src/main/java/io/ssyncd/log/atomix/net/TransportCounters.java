@@ -1,72 +1,51 @@
 package io.ssyncd.log.atomix.net;
 
-import java.util.LinkedHashMap;
-import java.util.Map;
+import io.ssyncd.log.concurrent.NamedCounters;
 import java.util.concurrent.atomic.LongAdder;
 
 /** Counts rejected connections, timeouts and other transport events for metrics. */
-public final class TransportCounters {
+public final class TransportCounters extends NamedCounters {
   /** Incoming connections that were rejected or dropped before their handshake completed. */
-  final LongAdder rejectedHandshakes = new LongAdder();
+  final LongAdder rejectedHandshakes = counter("strangers");
 
   /** Connections rejected because their source address is not allowed. */
-  final LongAdder notAllowed = new LongAdder();
+  final LongAdder notAllowed = counter("not_allowed");
 
   /** Connections dropped because of an oversized or malformed frame. */
-  final LongAdder badFrames = new LongAdder();
+  final LongAdder badFrames = counter("bad_frames");
 
   /** Connections evicted by a newer one because a connection limit was reached. */
-  final LongAdder tooManyConnections = new LongAdder();
+  final LongAdder tooManyConnections = counter("too_many_connections");
 
   /** Messages that were not sent because the request queue or the send buffer was full. */
-  final LongAdder droppedMessages = new LongAdder();
+  final LongAdder droppedMessages = counter("full_links");
 
-  final LongAdder timeouts = new LongAdder();
+  final LongAdder timeouts = counter("timeouts");
 
   /** Outgoing connections established to other members. */
-  final LongAdder connects = new LongAdder();
+  final LongAdder connects = counter("connects");
 
   /** Failed TLS handshakes, both incoming and outgoing. */
-  final LongAdder tlsFailures = new LongAdder();
+  final LongAdder tlsFailures = counter("tls_failures");
 
   /** Peer certificates that named an unexpected member or cluster. */
-  final LongAdder wrongNames = new LongAdder();
+  final LongAdder wrongNames = counter("wrong_names");
 
   /** Handshakes that failed because either side had a missing or different shared key. */
-  final LongAdder wrongKeys = new LongAdder();
+  final LongAdder wrongKeys = counter("wrong_keys");
 
   /** Connections rejected because only one side used TLS. */
-  final LongAdder tlsMismatches = new LongAdder();
+  final LongAdder tlsMismatches = counter("mixed_transports");
 
   /**
    * Established connections closed because the peer's certificate expired or its CA is no longer
    * trusted.
    */
-  final LongAdder outdatedCertificates = new LongAdder();
+  final LongAdder outdatedCertificates = counter("outdated_certificates");
 
   /** Successful reloads of changed certificate files. */
-  final LongAdder tlsRenewals = new LongAdder();
+  final LongAdder tlsRenewals = counter("tls_renewals");
 
   /** Failed reloads of changed certificate files. */
-  final LongAdder tlsRenewalFailures = new LongAdder();
-
-  /** Returns the current counter values by metric name. */
-  public Map<String, Long> snapshot() {
-    Map<String, Long> counts = new LinkedHashMap<>();
-    counts.put("strangers", rejectedHandshakes.sum());
-    counts.put("not_allowed", notAllowed.sum());
-    counts.put("bad_frames", badFrames.sum());
-    counts.put("too_many_connections", tooManyConnections.sum());
-    counts.put("full_links", droppedMessages.sum());
-    counts.put("timeouts", timeouts.sum());
-    counts.put("connects", connects.sum());
-    counts.put("tls_failures", tlsFailures.sum());
-    counts.put("wrong_names", wrongNames.sum());
-    counts.put("wrong_keys", wrongKeys.sum());
-    counts.put("mixed_transports", tlsMismatches.sum());
-    counts.put("outdated_certificates", outdatedCertificates.sum());
-    counts.put("tls_renewals", tlsRenewals.sum());
-    counts.put("tls_renewal_failures", tlsRenewalFailures.sum());
-    return counts;
-  }
+  final LongAdder tlsRenewalFailures = counter("tls_renewal_failures");
 }
