@@ -38,17 +38,6 @@ record MapBatch(
   static final int FORMAT_2 = 2;
   private static final int FORMAT_1_HEADER_BYTES = 2 + 4 * Long.BYTES + Integer.BYTES;
 
-  /** Creates a batch of format 1. */
-  MapBatch(
-      long writer,
-      long sequence,
-      long nowMs,
-      boolean sweep,
-      MapLimits limits,
-      List<MapCommand> commands) {
-    this(writer, sequence, nowMs, sweep, limits, History.NONE, commands);
-  }
-
   static int headerBytes(History history) {
     return FORMAT_1_HEADER_BYTES
         + (history.isKnown() ? Short.BYTES + history.identity().length() + Long.BYTES : 0);

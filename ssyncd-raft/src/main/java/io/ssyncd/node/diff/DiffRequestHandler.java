@@ -90,15 +90,15 @@ final class DiffRequestHandler implements TableListener {
    */
   byte[] handle(DiffRequest request) throws IOException {
     if (request instanceof DiffRequest.PrepareComparison) {
-      return encodeStatusOnlyResponse(tryRegisterComparison(request.comparisonId()) ? OK : BUSY);
+      return new byte[] {tryRegisterComparison(request.comparisonId()) ? OK : BUSY};
     }
     if (request instanceof DiffRequest.EndComparison) {
       releaseComparison(request.comparisonId());
-      return encodeStatusOnlyResponse(OK);
+      return new byte[] {OK};
     }
     ReplicatedStateCopy table = find(request.comparisonId());
     if (table == null) {
-      return encodeStatusOnlyResponse(isComparisonActive(request.comparisonId()) ? WAIT : GONE);
+      return new byte[] {isComparisonActive(request.comparisonId()) ? WAIT : GONE};
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     try (DataOutputStream to = new DataOutputStream(bytes)) {
@@ -112,10 +112,6 @@ final class DiffRequestHandler implements TableListener {
       }
     }
     return bytes.toByteArray();
-  }
-
-  private static byte[] encodeStatusOnlyResponse(byte status) {
-    return new byte[] {status};
   }
 
   private static void writeScopeDigests(

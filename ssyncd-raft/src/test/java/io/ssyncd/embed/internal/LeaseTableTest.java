@@ -93,7 +93,7 @@ class LeaseTableTest {
     long observed = sequence;
     service.apply(
         9,
-        new MapBatch(1, ++sequence, nowMs, false, limits, List.of(MapCommand.BARRIER))
+        new MapBatch(1, ++sequence, nowMs, false, limits, History.NONE, List.of(MapCommand.BARRIER))
             .encode()
             .toArray());
     long renewed = sequence;

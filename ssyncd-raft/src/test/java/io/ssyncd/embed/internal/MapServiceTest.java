@@ -30,6 +30,7 @@ class MapServiceTest {
             nowMs,
             commands.length == 0,
             new MapLimits(1, 4096),
+            History.NONE,
             List.of(commands))
         .encode()
         .toArray();

@@ -34,7 +34,9 @@ public final class MapWireSamples {
             command(Type.REMOVE, "removed", "", "", 0),
             command(Type.READ, "kept", "", "", 0));
     Bytes batch =
-        new MapBatch(7, 1, AT_MS, /* sweep= */ true, new MapLimits(10, 4096), commands).encode();
+        new MapBatch(
+                7, 1, AT_MS, /* sweep= */ true, new MapLimits(10, 4096), History.NONE, commands)
+            .encode();
     return encodingsAfter("maps", batch);
   }
 

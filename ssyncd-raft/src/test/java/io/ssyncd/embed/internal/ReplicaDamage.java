@@ -23,7 +23,7 @@ public final class ReplicaDamage {
       LeaseTable.Grant grant = leases.get(Bytes.utf8(name));
       leases.apply(
           new LeaseCommand.Release(grant.name(), grant.request()),
-          new MapBatch(grant.holder(), 0, 0, false, new MapLimits(1, 1), List.of()));
+          new MapBatch(grant.holder(), 0, 0, false, new MapLimits(1, 1), History.NONE, List.of()));
     }
   }
 }

@@ -39,7 +39,7 @@ public final class ReadinessPoller implements AutoCloseable {
    * The pause after a check is at least this many times its CPU time, so checks use at most about
    * 5% of one core.
    */
-  private static final int PAUSE_TO_CPU_RATIO = 20;
+  static final int PAUSE_TO_CPU_RATIO = 20;
 
   private static final Logger log = LoggerFactory.getLogger(ReadinessPoller.class);
 
@@ -95,11 +95,7 @@ public final class ReadinessPoller implements AutoCloseable {
     return new ReadinessPoller(MemberRuntime.system(), subject, interval, TIMEOUT, 0, check);
   }
 
-  ReadinessPoller(String subject, Duration interval, Duration timeout, Check check) {
-    this(MemberRuntime.system(), subject, interval, timeout, PAUSE_TO_CPU_RATIO, check);
-  }
-
-  private ReadinessPoller(
+  ReadinessPoller(
       MemberRuntime runtime,
       String subject,
       Duration interval,

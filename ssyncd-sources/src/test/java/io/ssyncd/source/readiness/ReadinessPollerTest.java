@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
@@ -24,9 +25,11 @@ class ReadinessPollerTest {
 
   private ReadinessPoller poller(Duration timeout) {
     return new ReadinessPoller(
+        MemberRuntime.system(),
         "the maps",
         Duration.ofMillis(1),
         timeout,
+        ReadinessPoller.PAUSE_TO_CPU_RATIO,
         current -> {
           begun.release();
           return results.take().run(current);

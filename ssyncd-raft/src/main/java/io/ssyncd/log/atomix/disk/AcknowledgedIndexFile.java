@@ -44,7 +44,7 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
    */
   public static AcknowledgedIndexFile open(Path directory) throws LogRefusedException {
     return new AcknowledgedIndexFile(
-        AtomicValueFile.open(directory.resolve(FILE), encodeInitialState()));
+        AtomicValueFile.open(directory.resolve(FILE), encode(0, 0, /* durable= */ false)));
   }
 
   /**
@@ -100,10 +100,6 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
     term = newTerm;
     index = newIndex;
     durable = isLogSynced;
-  }
-
-  private static byte[] encodeInitialState() {
-    return encode(0, 0, /* durable= */ false);
   }
 
   private static byte[] encode(long term, long index, boolean durable) {
