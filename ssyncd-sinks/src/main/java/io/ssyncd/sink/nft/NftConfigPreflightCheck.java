@@ -71,7 +71,7 @@ record NftConfigPreflightCheck(
   private Set<String> tablesOfSelectedMaps(Set<String> names) {
     return names.stream()
         .filter(config.maps()::match)
-        .map(name -> name.substring(0, name.indexOf(' ', name.indexOf(' ') + 1)))
+        .map(NftReadiness::tableNameOfMap)
         .collect(Collectors.toCollection(TreeSet::new));
   }
 

@@ -147,7 +147,7 @@ final class NftReadiness implements ReadinessPoller.Check {
       MapShape map = selected.get(name);
       Readiness found =
           map == null
-              ? unavailableBecauseMapIsMissing(name)
+              ? Readiness.unavailable("the map " + name + " is missing")
               : checkMap(map, mapsWithRecords, table);
       boolean isGlob = name.contains("*") || name.contains("?");
       if (found.isProblem()
@@ -170,10 +170,6 @@ final class NftReadiness implements ReadinessPoller.Check {
     }
     compatibleMaps.keySet().retainAll(selected.keySet());
     return result;
-  }
-
-  private static Readiness unavailableBecauseMapIsMissing(String name) {
-    return Readiness.unavailable("the map " + name + " is missing");
   }
 
   private Readiness checkMap(MapShape map, Set<String> mapsWithRecords, TableView table)
@@ -383,7 +379,7 @@ final class NftReadiness implements ReadinessPoller.Check {
   }
 
   /** Returns the {@code FAMILY TABLE} prefix of a full map name. */
-  private static String tableNameOfMap(String map) {
+  static String tableNameOfMap(String map) {
     int end = map.indexOf(' ', map.indexOf(' ') + 1);
     return end < 0 ? map : map.substring(0, end);
   }

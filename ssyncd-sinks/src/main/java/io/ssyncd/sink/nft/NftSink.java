@@ -132,9 +132,13 @@ public final class NftSink implements SessionSink {
         || code.equals(FULL) && findMap(map).filter(now -> !isNearlyFull(now, count)).isPresent();
   }
 
-  /** Checks for maps that have replicated elements but do not exist on this host. */
+  /**
+   * Checks for maps that have replicated elements but do not exist on this host, so that operators
+   * learn of them before a failover. The previous result stays if the maps cannot be queried now.
+   */
   void checkForMissingMaps(TableView replicatedState) {
-    missingMapsWarning = warningForMissingMaps(replicatedState, missingMapsWarning);
+    missingMapsWarning =
+        maps.tryQuery(in -> warningForMissingMaps(in, replicatedState), missingMapsWarning);
   }
 
   Optional<Warning> missingMapsWarning() {
@@ -471,7 +475,7 @@ public final class NftSink implements SessionSink {
   SortedMap<Scope, Integer> clear(Set<Scope> scopesToClear)
       throws IOException, InterruptedException {
     return runEraseOperation(
-        (in, eraser) -> {
+        in -> {
           List<MapShape> all = new ArrayList<>(in.all());
           all.removeIf(
               map ->
@@ -479,7 +483,7 @@ public final class NftSink implements SessionSink {
                       || map.objection().isPresent()
                       || !scopesToClear.isEmpty()
                           && !scopesToClear.contains(new Scope(Kind.NFT, map.name())));
-          return eraser.clear(all);
+          return new NftMapEraser(in).clear(all);
         });
   }
 
@@ -488,22 +492,16 @@ public final class NftSink implements SessionSink {
    * command.
    */
   int deleteElements(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    return runEraseOperation((in, eraser) -> eraser.deleteElements(keys));
+    return runEraseOperation(in -> new NftMapEraser(in).deleteElements(keys));
   }
 
-  @FunctionalInterface
-  private interface EraseOperation<T> {
-    T apply(NftMaps kernelMaps, NftMapEraser eraser)
-        throws IOException, InterruptedException, FencedException;
-  }
-
-  private <T> T runEraseOperation(EraseOperation<T> operation)
+  private <T> T runEraseOperation(SharedNftConnection.BlockingMapOperation<T> operation)
       throws IOException, InterruptedException {
     try {
       return maps.runWithConnectionLocked(
           in -> {
             written.resetLostElementDetection();
-            return operation.apply(in, new NftMapEraser(in));
+            return operation.apply(in);
           });
     } catch (FencedException e) {
       throw new IllegalStateException("an operation that cannot be cancelled was cancelled", e);
@@ -512,18 +510,6 @@ public final class NftSink implements SessionSink {
 
   private static boolean isNearlyFull(MapShape map, long elements) {
     return map.size() > 0 && elements * 100 >= (long) map.size() * NEARLY_FULL_PERCENT;
-  }
-
-  /**
-   * Returns a warning if maps with replicated elements do not exist on this host, so that operators
-   * learn of it before a failover.
-   *
-   * @param previousWarning the previous result, which is returned if the maps cannot be queried
-   *     right now
-   */
-  private Optional<Warning> warningForMissingMaps(
-      TableView replicatedState, Optional<Warning> previousWarning) {
-    return maps.tryQuery(in -> warningForMissingMaps(in, replicatedState), previousWarning);
   }
 
   private Optional<Warning> warningForMissingMaps(NftMaps kernelMaps, TableView replicatedState)

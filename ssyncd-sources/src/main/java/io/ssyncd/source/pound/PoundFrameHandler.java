@@ -137,9 +137,7 @@ final class PoundFrameHandler {
     } else if (frame instanceof Frame.Update update) {
       restored.remove(update.session().key());
       onSession(
-          time.toClusterTime(update.session(), clockAtLastRead),
-          activeDump,
-          SessionReportOrigin.EVENT);
+          time.toClusterTime(update.session(), clockAtLastRead), activeDump, /* fromDump= */ false);
     } else if (frame instanceof Frame.Delete delete) {
       onSessionDeleteFrame(delete, activeDump);
     } else {
@@ -153,9 +151,9 @@ final class PoundFrameHandler {
     HttpSession corrected =
         restored.correct(session, inPoundTime.lastAccessMs(), activeDump != null);
     if (activeDump != null) {
-      onSession(corrected == null ? session : corrected, activeDump, SessionReportOrigin.DUMP);
+      onSession(corrected == null ? session : corrected, activeDump, /* fromDump= */ true);
     } else if (corrected == null) {
-      onSession(session, null, SessionReportOrigin.EVENT);
+      onSession(session, null, /* fromDump= */ false);
     } else {
       onControlCommandExecuted(corrected);
     }
@@ -173,9 +171,7 @@ final class PoundFrameHandler {
   }
 
   private void onSession(
-      HttpSession session,
-      @Nullable SessionDumpEndDetector activeDump,
-      SessionReportOrigin origin) {
+      HttpSession session, @Nullable SessionDumpEndDetector activeDump, boolean fromDump) {
     if (CanarySession.isCanarySessionKey(session.key())) {
       if (activeDump != null) {
         activeDump.onCanarySessionReported(session.key());
@@ -198,7 +194,7 @@ final class PoundFrameHandler {
       late.incrementAndGet();
       return;
     }
-    if (origin == SessionReportOrigin.DUMP
+    if (fromDump
         && omissions.isRecent(session.lastAccessMs())
         && !mirror.containsSession(session.key())
         && sent.get(session.key()) == null) {
@@ -206,7 +202,7 @@ final class PoundFrameHandler {
     }
     Mirrored mirrored = mirror.put(session, generation.get());
     if (mirrored != null) {
-      listener.onSessionReportedByPound(mirrored, origin == SessionReportOrigin.DUMP);
+      listener.onSessionReportedByPound(mirrored, fromDump);
     }
   }
 
@@ -258,11 +254,5 @@ final class PoundFrameHandler {
 
   private boolean isUnexpired(@Nullable HttpSession session) {
     return session != null && !farm.isExpired(session, clock);
-  }
-
-  /** Whether Pound sent a session as part of a dump or because it changed. */
-  private enum SessionReportOrigin {
-    DUMP,
-    EVENT
   }
 }
