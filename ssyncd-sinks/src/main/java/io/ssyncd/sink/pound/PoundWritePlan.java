@@ -26,11 +26,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param toWrite the sessions to write, most recently used first, because those clients are the
  *     most likely to return soon
- * @param upToDateCount the number of sessions that are already up to date in Pound
  * @param presentInPoundCount the number of replicated sessions that Pound has, whether up to date
  *     or not
  */
-record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presentInPoundCount) {
+record PoundWritePlan(List<HttpSession> toWrite, long presentInPoundCount) {
 
   /**
    * Builds a plan by comparing the replicated sessions with those in Pound.
@@ -124,7 +123,7 @@ record PoundWritePlan(List<HttpSession> toWrite, long upToDateCount, long presen
     tally.unchanged(upToDateCount);
     List<HttpSession> latestFirst = new ArrayList<>(toWrite.values());
     latestFirst.sort(Comparator.comparingLong(HttpSession::lastAccessMs).reversed());
-    return new PoundWritePlan(latestFirst, upToDateCount, presentCount);
+    return new PoundWritePlan(latestFirst, presentCount);
   }
 
   /**

@@ -128,7 +128,7 @@ public final class NftSource implements SessionSource {
   public synchronized void start(Intake intake) {
     startPoller(
         new NftPoller(config, opener, wasRecreated, intake, health, writeBack, clock, newFlows),
-        PollerMode.INGEST);
+        /* onStandby= */ false);
   }
 
   @Override
@@ -152,7 +152,7 @@ public final class NftSource implements SessionSource {
     SourceHealth own = new SourceHealth(SLOW_SCAN_INTERVAL);
     startPoller(
         new NftPoller(config, opener, wasRecreated, packets, own, new WriteBack(), clock, newFlows),
-        PollerMode.STANDBY);
+        /* onStandby= */ true);
   }
 
   @Override
@@ -160,9 +160,9 @@ public final class NftSource implements SessionSource {
     return standbyElements.resolveBackendConflict(local, replicated);
   }
 
-  private void startPoller(NftPoller newPoller, PollerMode mode) {
+  private void startPoller(NftPoller newPoller, boolean onStandby) {
     stop();
-    standby = mode == PollerMode.STANDBY;
+    standby = onStandby;
     poller = newPoller;
     Threads.startDaemon("nft-source", newPoller);
   }
@@ -231,11 +231,6 @@ public final class NftSource implements SessionSource {
             "nft_pause_seconds",
             "Interval between two scans of the nftables map that is slowest to scan.",
             pace.pauseNanos() / 1e9));
-  }
-
-  private enum PollerMode {
-    INGEST,
-    STANDBY
   }
 
   /**

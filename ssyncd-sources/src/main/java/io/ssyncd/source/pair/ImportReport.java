@@ -2,6 +2,7 @@ package io.ssyncd.source.pair;
 
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -37,6 +38,8 @@ public record ImportReport(
     long clears,
     Time time,
     long tableFull) {
+  /** Live changes arrive within 2 s, so a much larger lag indicates clock skew. */
+  private static final long CLOCK_SKEW_THRESHOLD_MS = 5_000;
 
   /**
    * The import counters of one record kind. Each frame counts in {@code frames} and in exactly one
@@ -87,6 +90,65 @@ public record ImportReport(
 
   /** Returns messages for the operator about uncertain or suspicious results. */
   public List<String> notes() {
-    return ImportReportNotes.buildNotes(this);
+    List<String> notes = new ArrayList<>();
+    Counts recent = counts.get(Kind.RECENT);
+    if (recent != null && recent.added() > 0) {
+      notes.add(
+          "The ages of imported xt_recent entries were computed with "
+              + time.jiffiesPerSecond()
+              + " jiffies per second (--hz). "
+              + (time.anchored()
+                  ? "The entries may appear up to 2 s younger than they are."
+                  : "The entries appear younger than they are, because their ages are counted from"
+                      + " the newest entry instead of from now. ssyncd learns the legacy master's"
+                      + " current jiffies only when a client arrives, and no client arrived"
+                      + " during the import."));
+    }
+    time.measured()
+        .ifPresent(
+            hz -> {
+              if (hz != time.jiffiesPerSecond()) {
+                notes.add(
+                    "The legacy master's kernel counts "
+                        + hz
+                        + " jiffies per second, so all imported ages are wrong. Import again with"
+                        + " --hz "
+                        + hz
+                        + ".");
+              }
+            });
+    time.sessionLagMs()
+        .ifPresent(
+            lag -> {
+              if (lag > CLOCK_SKEW_THRESHOLD_MS || lag < -1000) {
+                notes.add(
+                    "The legacy master's clock is "
+                        + Math.abs(lag) / 1000
+                        + " s "
+                        + (lag < 0 ? "ahead of" : "behind")
+                        + " this host's clock, so imported sessions appear that much "
+                        + (lag < 0 ? "younger" : "older")
+                        + ". Synchronise the clocks.");
+              }
+            });
+    if (dumpEnded == DumpEnd.How.NOT_YET) {
+      notes.add(
+          "The import may be incomplete, because the end of the legacy master's initial dump was"
+              + " not detected.");
+    }
+    if (absent > 0) {
+      notes.add(
+          "After the import reconnected, "
+              + absent
+              + " records that it had imported earlier were missing from the legacy master's dump."
+              + " These records stay in the cluster until they expire.");
+    }
+    if (tableFull > 0) {
+      notes.add(
+          tableFull
+              + " records were dropped because the cluster reached http.max-sessions,"
+              + " recent.max-entries or the size limit of the replicated state.");
+    }
+    return notes;
   }
 }

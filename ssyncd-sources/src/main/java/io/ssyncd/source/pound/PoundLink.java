@@ -13,11 +13,11 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -47,13 +47,11 @@ public final class PoundLink implements AutoCloseable {
   private final PoundTimestampConverter time;
   private final PoundFrameHandler frames;
   private final Thread reader;
-  private final ReentrantLock backoffLock = new ReentrantLock();
-  private final Condition wake = backoffLock.newCondition();
+  private final CountDownLatch closeRequested = new CountDownLatch(1);
   private final ByteBuffer buffer = ByteBuffer.allocateDirect(PoundConnection.READ_BYTES);
   private final SilentPoundRecheckScheduler eventStreamCheck;
   private volatile PoundLinkListener listener = PoundLinkListener.NONE;
   private volatile Path path;
-  private volatile boolean closing;
   private volatile @Nullable PoundConnection connection;
   private volatile @Nullable PeerProcess lastProcess;
   private volatile @Nullable PeerProcess lastWrittenProcess;
@@ -154,19 +152,6 @@ public final class PoundLink implements AutoCloseable {
 
   Path socketPath() {
     return path;
-  }
-
-  /** Returns the number of session additions and updates that Pound reported outside dumps. */
-  long sessionAddOrUpdateEventCount() {
-    return frames.sessionAddOrUpdateEventCount();
-  }
-
-  /**
-   * Returns the number of events that were ignored because they may belong to a service outside any
-   * listener.
-   */
-  long ignoredGlobalServiceEventCount() {
-    return frames.ignoredGlobalServiceEventCount();
   }
 
   /** Records that the replicated sessions have been written to the given Pound process. */
@@ -296,7 +281,7 @@ public final class PoundLink implements AutoCloseable {
 
   private void reconnectLoop() {
     Backoff backoff = config.reconnect().newBackoff();
-    while (!closing) {
+    while (!isClosing()) {
       boolean completedDump = false;
       try {
         // Read pound.cfg again before each connection attempt, because the file determines the
@@ -347,7 +332,7 @@ public final class PoundLink implements AutoCloseable {
       end = createPoundUnreachableWarning(e.getMessage());
     } finally {
       connection = null;
-      if (!closing) {
+      if (!isClosing()) {
         log.info("Farm {}: the connection to Pound has ended ({}).", config.farm(), end.text());
         problem = end;
       }
@@ -373,7 +358,7 @@ public final class PoundLink implements AutoCloseable {
       now.requestInitialDump();
       onConnected(peer.process());
       connection = now;
-      if (closing) {
+      if (isClosing()) {
         now.requestStop();
       }
       begun = true;
@@ -459,17 +444,15 @@ public final class PoundLink implements AutoCloseable {
   }
 
   private void sleepUnlessClosed(Duration duration) {
-    backoffLock.lock();
     try {
-      long left = duration.toNanos();
-      while (left > 0 && !closing) {
-        left = wake.awaitNanos(left);
-      }
+      boolean unused = closeRequested.await(duration.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException e) {
-      closing = true;
-    } finally {
-      backoffLock.unlock();
+      closeRequested.countDown();
     }
+  }
+
+  private boolean isClosing() {
+    return closeRequested.getCount() == 0;
   }
 
   /**
@@ -478,13 +461,7 @@ public final class PoundLink implements AutoCloseable {
    */
   @Override
   public void close() {
-    backoffLock.lock();
-    try {
-      closing = true;
-      wake.signalAll();
-    } finally {
-      backoffLock.unlock();
-    }
+    closeRequested.countDown();
     PoundConnection now = connection;
     if (now != null) {
       now.requestStop();

@@ -518,7 +518,7 @@ public final class PoundSource implements SessionSource {
 
   @Override
   public long traffic() {
-    return link.sessionAddOrUpdateEventCount();
+    return link.frameHandler().sessionAddOrUpdateEventCount();
   }
 
   /**
@@ -537,7 +537,7 @@ public final class PoundSource implements SessionSource {
    */
   public long untold() {
     synchronized (lock) {
-      return unknownServiceCount + link.ignoredGlobalServiceEventCount();
+      return unknownServiceCount + link.frameHandler().ignoredGlobalServiceEventCount();
     }
   }
 

@@ -57,7 +57,8 @@ public final class RecentSource implements SessionSource {
   @Override
   public synchronized void start(Intake intake) {
     startPoller(
-        new RecentPoller(tables, intake, health, writeBack, conntrackCheck), PollingMode.INGEST);
+        new RecentPoller(tables, intake, health, writeBack, conntrackCheck),
+        /* onStandby= */ false);
   }
 
   @Override
@@ -76,12 +77,12 @@ public final class RecentSource implements SessionSource {
     Intake packets = new StandbyIntakeAdapter(intake, sinceMs, record -> true);
     startPoller(
         new RecentPoller(tables, packets, new SourceHealth(), new WriteBack(), conntrackCheck),
-        PollingMode.STANDBY);
+        /* onStandby= */ true);
   }
 
-  private void startPoller(RecentPoller newPoller, PollingMode mode) {
+  private void startPoller(RecentPoller newPoller, boolean onStandby) {
     stop();
-    standby = mode == PollingMode.STANDBY;
+    standby = onStandby;
     poller = newPoller;
     Threads.startDaemon("recent-source", newPoller);
     newFlows.start(newPoller::requestEarlyScan);
@@ -200,10 +201,5 @@ public final class RecentSource implements SessionSource {
     } catch (IOException e) {
       return false;
     }
-  }
-
-  private enum PollingMode {
-    INGEST,
-    STANDBY
   }
 }
