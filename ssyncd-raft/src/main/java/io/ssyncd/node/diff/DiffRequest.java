@@ -1,13 +1,12 @@
 package io.ssyncd.node.diff;
 
+import io.ssyncd.log.io.DataEncoder;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.io.ByteArrayInputStream;
-import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.util.UUID;
 
 /**
@@ -64,27 +63,25 @@ sealed interface DiffRequest {
   record EndComparison(UUID comparisonId) implements DiffRequest {}
 
   default byte[] encode() {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try (DataOutputStream to = new DataOutputStream(bytes)) {
-      to.writeByte(VERSION);
-      to.writeByte(typeCode());
-      to.writeLong(comparisonId().getMostSignificantBits());
-      to.writeLong(comparisonId().getLeastSignificantBits());
-      if (this instanceof GetScopeDigests summary) {
-        to.writeInt(summary.offset());
-      } else if (this instanceof GetBucketDigests buckets) {
-        writeScope(buckets.scope(), to);
-        to.writeInt(buckets.bucketCount());
-      } else if (this instanceof GetBucketRecords records) {
-        writeScope(records.scope(), to);
-        to.writeInt(records.bucketCount());
-        to.writeInt(records.bucket());
-        to.writeInt(records.offset());
-      }
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
+    return DataEncoder.encode(this::writeTo);
+  }
+
+  private void writeTo(DataOutputStream to) throws IOException {
+    to.writeByte(VERSION);
+    to.writeByte(typeCode());
+    to.writeLong(comparisonId().getMostSignificantBits());
+    to.writeLong(comparisonId().getLeastSignificantBits());
+    if (this instanceof GetScopeDigests summary) {
+      to.writeInt(summary.offset());
+    } else if (this instanceof GetBucketDigests buckets) {
+      writeScope(buckets.scope(), to);
+      to.writeInt(buckets.bucketCount());
+    } else if (this instanceof GetBucketRecords records) {
+      writeScope(records.scope(), to);
+      to.writeInt(records.bucketCount());
+      to.writeInt(records.bucket());
+      to.writeInt(records.offset());
     }
-    return bytes.toByteArray();
   }
 
   private int typeCode() {
