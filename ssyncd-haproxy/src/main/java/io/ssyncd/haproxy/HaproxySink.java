@@ -17,6 +17,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -36,12 +37,13 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.Queue;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -76,6 +78,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   /** Whether that write ran without the VIP, so that it has also erased the doubtful entries. */
   private volatile boolean outageSettled;
 
+  /** The doubtful entries that were kept. Only the first one is known to be doubtful still. */
+  private final Queue<OpaqueKey> doubtful = new ConcurrentLinkedQueue<>();
+
   HaproxySink(
       MemberRuntime runtime, HaproxyConfig config, HaproxyLink link, BalancerMonitor monitor) {
     this.fullTables = new FullTables(runtime);
@@ -102,9 +107,20 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
 
   @Override
   public void onIdle(LocalTables tables) {
+    for (Iterator<OpaqueKey> keys = doubtful.iterator();
+        keys.hasNext() && !isOnlyLocal(tables.get(keys.next())); ) {
+      keys.remove();
+    }
     if (needsFullWrite(tables) || changed.hasLocalRequests()) {
       writeRequestHandler.run();
     }
+  }
+
+  private boolean isOnlyLocal(@Nullable LocalEntry local) {
+    return local != null
+        && !local.entry().isBlank()
+        && !local.entry().isExpiredAt(config.nowMs())
+        && !link.isReplicated(local.entry().key());
   }
 
   @Override
@@ -349,8 +365,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       context.haproxy().runUnlocked(() -> monitor.admin.releaseHold(tables));
     }
     if (full && mustReconcileOutage(order)) {
+      doubtful.clear();
       for (StickTableWrite write : writes) {
-        write.reconcileOutage();
+        write.reconcileOutage(doubtful);
       }
       context.haproxy().flush();
     }
@@ -516,9 +533,22 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
 
   @Override
   public List<Warning> warnings() {
-    return link.tables() == null && !link.isReloading()
-        ? List.of()
-        : Stream.concat(monitor.warnings().stream(), fullTables.warnings().stream()).toList();
+    if (link.tables() == null && !link.isReloading()) {
+      return List.of();
+    }
+    List<Warning> all = new ArrayList<>(monitor.warnings());
+    all.addAll(fullTables.warnings());
+    OpaqueKey key = doubtful.peek();
+    if (key != null) {
+      all.add(
+          HaproxyWarning.HAPROXY_TABLE_DIFFERS.createWarning(
+              "Stick table "
+                  + key.scopeName()
+                  + " has entries that the cluster may have deleted while this daemon was down, so"
+                  + " they are not replicated. If this host serves clients, make it the leader."
+                  + " Otherwise run \"clear table\" on its HAProxy, which ssyncd then refills."));
+    }
+    return all;
   }
 
   NodeStatus.QueueStatus pendingWrites() {

@@ -25,6 +25,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
+import java.util.Collection;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -242,15 +243,21 @@ final class StickTableWrite {
    * Forwards the changes that HAProxy made while the daemon was down. An entry that the cluster may
    * have deleted is erased instead, unless clients may depend on it here. Call after {@link
    * #writeAll}.
+   *
+   * @param kept receives the keys of the doubtful entries that are not erased
    */
-  void reconcileOutage() throws IOException, InterruptedException, FencedException {
+  void reconcileOutage(Collection<OpaqueKey> kept)
+      throws IOException, InterruptedException, FencedException {
     for (Iterator<OpaqueKey> keys = haproxy.keys(scope); keys.hasNext(); ) {
       step();
       LocalEntry local = haproxy.get(keys.next());
-      if (local != null
-          && !haproxy.forwardFromOutage(local, state)
-          && context.order().targetsIdleStandby()) {
+      if (local == null || haproxy.forwardFromOutage(local, state)) {
+        continue;
+      }
+      if (context.order().targetsIdleStandby()) {
         erase(local);
+      } else {
+        kept.add(local.entry().key());
       }
     }
   }

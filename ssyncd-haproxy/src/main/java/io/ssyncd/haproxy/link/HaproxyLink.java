@@ -24,6 +24,7 @@ import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.net.SocketAddress;
@@ -317,6 +318,12 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   /** Returns the replicated state on the leader, and null on other members. */
   public @Nullable TableView stateIfIngesting() {
     return isIngesting() ? publisher.state() : null;
+  }
+
+  /** Returns whether the cluster is known to have a record with this key. */
+  public boolean isReplicated(OpaqueKey key) {
+    TableView state = publisher.state();
+    return state != null && state.get(key) != null;
   }
 
   Listener listener() {

@@ -168,6 +168,7 @@ public final class StandbySyncScheduler implements TableListener {
 
   private void startWriteIfDue(StandbySyncTracker feed, long nowNanos) {
     LocalFeed local = feed.localFeed();
+    feed.onVipObserved(vip.get().mayHoldVip());
     String serving = describeSignsOfClientTraffic(feed, nowNanos);
     String why = local.changeForwardingSwitch().canForwardToLeader() ? null : serving;
     feed.setPauseReason(why);

@@ -64,6 +64,7 @@ final class StandbySyncTracker {
   /** Whether the sink has requested a write since the last one started. */
   private boolean writeRequested;
 
+  private boolean mayHaveHeldVip;
   private long changeCountAtWriteStart;
 
   private long lastWriteEndNanos;
@@ -131,6 +132,16 @@ final class StandbySyncTracker {
       unsyncedSinceNanos = Objects.requireNonNullElse(unsyncedSinceNanos, nowNanos);
       markScopesDirty(scopes);
     }
+  }
+
+  /** Schedules a write when the VIP leaves, because HAProxy keeps doubtful entries until then. */
+  synchronized void onVipObserved(boolean mayHoldVip) {
+    fullSyncNeeded |=
+        mayHaveHeldVip
+            && !mayHoldVip
+            && feed().kind().isHeldByProcess()
+            && !feed().kind().isProxy();
+    mayHaveHeldVip = mayHoldVip;
   }
 
   /** Records the sink's request for a write of all records. A running write does not serve it. */

@@ -133,10 +133,10 @@ public enum HaproxyWarning implements WarningType {
       "Use one stick-table line on all balancers, with a len of at most 254.",
       "The local table has another key type or length, a shorter `expire`, or lacks data that the"
           + " replicated entries have. The warning also appears for keys of more than 254 bytes,"
-          + " which are not replicated.",
+          + " which are not replicated, and for entries that a restarted standby cannot forward.",
       "Use the same `stick-table` line and stick rules on all balancers. After a deliberate change"
           + " of the key, wait until the old entries expire, or run `ssyncdctl clear haproxy"
-          + " TABLE`."),
+          + " TABLE`. On a restarted standby, follow the message."),
   HAPROXY_TABLE_FULL(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
