@@ -92,6 +92,10 @@ final class HaproxyProxies implements ProxyKind {
     return keys.get(client);
   }
 
+  HaproxyModel haproxy(int balancer) {
+    return balancers.get(balancer).haproxy;
+  }
+
   static String cookieOf(int client) {
     return "client-" + client;
   }

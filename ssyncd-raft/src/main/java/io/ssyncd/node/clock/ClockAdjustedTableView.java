@@ -1,6 +1,5 @@
 package io.ssyncd.node.clock;
 
-import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
@@ -58,8 +57,7 @@ public record ClockAdjustedTableView(
 
   @Override
   public OptionalLong deletionsKnownSinceMs() {
-    Kind stickKind = Lists.filter(List.of(Kind.values()), Kind::ignoresClockSteps).get(0);
-    return shift(table.get().deletionsKnownSinceMs(), -aheadMs.applyAsLong(stickKind));
+    return shift(table.get().deletionsKnownSinceMs(), -aheadMs.applyAsLong(StickTableClock.KIND));
   }
 
   private static OptionalLong shift(OptionalLong time, long ms) {

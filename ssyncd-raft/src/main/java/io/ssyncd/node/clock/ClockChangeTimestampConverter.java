@@ -1,5 +1,6 @@
 package io.ssyncd.node.clock;
 
+import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -81,12 +82,13 @@ public final class ClockChangeTimestampConverter {
     CompletableFuture<Void> done = new CompletableFuture<>();
     currentRun = done;
     long ahead = clock.aheadMs;
+    long stickNowMs = runtime.hostClock().unsteppedMillis() + clock.stickTables.aheadMs();
     List<SessionRecord> records = new ArrayList<>();
     for (Scope scope : table.counts().keySet()) {
       long shiftMs = scope.kind().ignoresClockSteps() ? stickShiftMs : ahead;
       // Overrides never expire, and a converted copy could overwrite a member's newer proposal.
       if (shiftMs != 0 && !scope.kind().isProxy() && !scope.kind().isOverride()) {
-        table.records(scope).forEach(record -> records.add(record.later(-shiftMs)));
+        table.records(scope).forEach(record -> records.add(convert(record, shiftMs, stickNowMs)));
       }
     }
     if (ahead == 0 && records.isEmpty()) {
@@ -102,11 +104,24 @@ public final class ClockChangeTimestampConverter {
     return done;
   }
 
-  /** Returns whether this term has converted the timestamps, but the clocks were stepped since. */
+  /** A stick entry in the future precedes a start with a slow clock, and has the right time. */
+  private static SessionRecord convert(SessionRecord record, long shiftMs, long stickNowMs) {
+    long leadMs = record.usedMs() - stickNowMs;
+    boolean inFuture =
+        record.key().kind().ignoresClockSteps() && leadMs >= HostClock.LEAST_JUMP.toMillis();
+    return record.later(inFuture ? Math.min(0, -leadMs - shiftMs) : -shiftMs);
+  }
+
+  /**
+   * Returns whether this term has converted the timestamps, but the clocks were stepped since. Call
+   * at every tick.
+   */
   public boolean isOutdated() {
-    return currentRun != null
-        && currentRun.isDone()
-        && clock.stickTables.differsFromMostWallClocks();
+    if (currentRun != null && !currentRun.isDone()) {
+      clock.stickTables.onStillConverting();
+      return false;
+    }
+    return currentRun != null && clock.stickTables.differsFromMostWallClocks();
   }
 
   private void finish(CompletableFuture<Void> done) {

@@ -10,6 +10,7 @@ import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.session.Kind;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -129,7 +130,7 @@ public final class LeaderClockOffset {
       return;
     }
     long wallMinusMonotonicMs = own.getAsLong();
-    updateClusterTime(Lists.map(members, MemberInfo::member), self, wallMinusMonotonicMs);
+    updateClusterTime(members, self, wallMinusMonotonicMs);
     for (MemberInfo each : members) {
       MemberStatusMessage statusMessage = each.statusMessage();
       if (each.member().role() == Role.LEADER
@@ -222,11 +223,11 @@ public final class LeaderClockOffset {
    * (the median of all members' clocks) from them. The last estimate for an unreachable member is
    * kept, so that a member's failure does not change cluster time.
    *
-   * @param members the members with their clock offsets. Fetch a new list for every call, because a
+   * @param infos the members with their clock offsets. Fetch a new list for every call, because a
    *     jump of this host's clock invalidates the offsets, and only the first call after a jump
    *     detects it.
    */
-  private void updateClusterTime(List<LogMember> members, String self, long ownMs) {
+  private void updateClusterTime(List<MemberInfo> infos, String self, long ownMs) {
     long ownStepMs = ownMs - previousOwnMs;
     previousOwnMs = ownMs;
     if (Math.abs(ownStepMs) > MAX_ERROR.toMillis()) {
@@ -234,6 +235,7 @@ public final class LeaderClockOffset {
       // measured before the step.
       return;
     }
+    List<LogMember> members = Lists.map(infos, MemberInfo::member);
     peersAheadOfMonotonicMs.keySet().retainAll(Lists.map(members, LogMember::name));
     for (LogMember member : members) {
       ClockOffset offset = member.clock();
@@ -243,6 +245,12 @@ public final class LeaderClockOffset {
         peersAheadOfMonotonicMs.put(member.name(), offset.ahead().toMillis() + ownMs);
       }
     }
-    clock.setPeerClockOffsets(peersAheadOfMonotonicMs.values());
+    List<Long> clocks = new ArrayList<>(peersAheadOfMonotonicMs.values());
+    Long inherited = stickTables.findInheritedClock(infos);
+    if (inherited != null && clocks.size() % 2 == 1) {
+      // Otherwise this host's own clock would win a tie, even if it was wrong from the start.
+      clocks.add(inherited);
+    }
+    clock.setPeerClockOffsets(clocks);
   }
 }

@@ -8,16 +8,28 @@ import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The clock of the replicated stick entries, which ignores the steps of every wall clock. Followers
  * copy it from the leader, and a starting member from any member that knows it. Thread-safe.
  */
 public final class StickTableClock {
+  /** The kind of the records that use this clock. */
+  public static final Kind KIND =
+      Lists.filter(List.of(Kind.values()), Kind::ignoresClockSteps).get(0);
+
   /** A member publishes this value and uses cluster time until it leads or copies the clock. */
   static final long UNKNOWN = Long.MIN_VALUE;
+
+  /**
+   * Replaces {@link #UNKNOWN} if the member's wall clock agrees with the clock that it has saved.
+   */
+  static final long WALL_CLOCK_CONFIRMED = UNKNOWN + 1;
 
   /** A step shows in a member's clock samples and in its status message at different times. */
   static final long CONFIRMATION_MS = 3000;
@@ -32,6 +44,11 @@ public final class StickTableClock {
 
   /** Whether this member has led, or has copied the clock, since its start. */
   private boolean known;
+
+  /** The {@link #aheadMs} that an earlier daemon has saved, here or on another member. */
+  private @Nullable Long inheritedMs;
+
+  private @Nullable Long savedMs;
 
   /** The last leader seen, or empty if that leader may still convert the entries. */
   private String leader = "";
@@ -61,7 +78,50 @@ public final class StickTableClock {
 
   /** Returns the value for the status message. */
   public synchronized long aheadOfWallMs() {
-    return known ? aheadMs - host.steppedMillis() : UNKNOWN;
+    if (known) {
+      return aheadMs - host.steppedMillis();
+    }
+    boolean confirmed =
+        inheritedMs != null && Math.abs(inheritedMs - host.steppedMillis()) < JUMP_MS;
+    return confirmed ? WALL_CLOCK_CONFIRMED : UNKNOWN;
+  }
+
+  /** Takes the previous daemon's {@link #aheadMs}. Call before the first update. */
+  public synchronized void inherit(long ms) {
+    inheritedMs = ms;
+    aheadMs = guess(host.steppedMillis());
+  }
+
+  /** The inherited clock is less precise, so it replaces only a lone wall clock that is wrong. */
+  private long guess(long clusterMs) {
+    return inheritedMs != null
+            && !host.knowsOtherClocks()
+            && Math.abs(inheritedMs - clusterMs) >= JUMP_MS
+        ? inheritedMs
+        : clusterMs;
+  }
+
+  /** Returns the inherited clock's lead over the monotonic clock, or null if there is none. */
+  synchronized @Nullable Long findInheritedClock(List<MemberInfo> current) {
+    for (int i = 0; !known && inheritedMs == null && i < current.size(); i++) {
+      MemberStatusMessage status = current.get(i).statusMessage();
+      ClockOffset wall = current.get(i).member().clock();
+      if (status != null
+          && wall != null
+          && Objects.equals(status.stickClockAheadMs(), WALL_CLOCK_CONFIRMED)) {
+        inheritedMs = host.steppedMillis() + wall.ahead().toMillis();
+      }
+    }
+    return inheritedMs == null ? null : inheritedMs + host.unsteppedMillis() - host.steadyMillis();
+  }
+
+  /** Returns true once after each change of the clock that the next daemon must know. */
+  public synchronized boolean takeUnsavedChange() {
+    if (!known || (savedMs != null && Math.abs(aheadMs - savedMs) < JUMP_MS / 4)) {
+      return false;
+    }
+    savedMs = aheadMs;
+    return true;
   }
 
   /** Returns whether the clock was adjusted. Call before each use of the replicated state. */
@@ -69,7 +129,7 @@ public final class StickTableClock {
     members = current;
     long before = aheadMs;
     long clusterMs = host.steppedMillis() - host.offsetFromClusterTimeMillis();
-    aheadMs = known ? aheadMs : hasOlderMember() ? host.steppedMillis() : clusterMs;
+    aheadMs = known ? aheadMs : hasOlderMember() ? host.steppedMillis() : guess(clusterMs);
     boolean starting = !known;
     boolean disputed = false;
     for (MemberInfo each : members) {
@@ -77,7 +137,10 @@ public final class StickTableClock {
       ClockOffset wall = each.member().clock();
       Long published = status == null ? null : status.stickClockAheadMs();
       long behindMs = published == null ? 0 : published;
-      if (status == null || wall == null || behindMs == UNKNOWN || !each.member().reachable()) {
+      if (status == null
+          || wall == null
+          || behindMs <= WALL_CLOCK_CONFIRMED
+          || !each.member().reachable()) {
         continue;
       }
       String name = each.member().name();
@@ -117,7 +180,9 @@ public final class StickTableClock {
     known = true;
     wallClocksDiffer.reset();
     long ms = aheadOfWallMs();
-    boolean change = Math.abs(ms) < JUMP_MS || countNear(0) > countNear(ms) || hasOlderMember();
+    // One wall clock does not outvote the entries' clock, unless the cluster has no other member.
+    int votesToKeep = Math.max(countNear(ms), members.size() == 1 ? 0 : 1);
+    boolean change = Math.abs(ms) < JUMP_MS || countNear(0) > votesToKeep || hasOlderMember();
     converting = false;
     holdProposalsIf(change && Math.abs(ms) >= JUMP_MS);
     return change && Math.abs(ms) > SLACK_MS ? ms : 0;
@@ -140,6 +205,11 @@ public final class StickTableClock {
     // The followers copy the clock only now.
     holdProposalsIf(converting);
     converting = false;
+  }
+
+  /** Keeps holding proposals back, because converting a large table takes many seconds. */
+  synchronized void onStillConverting() {
+    holdProposalsIf(converting);
   }
 
   private void holdProposalsIf(boolean steps) {
@@ -167,7 +237,7 @@ public final class StickTableClock {
     Long published = status.stickClockAheadMs();
     // An older release follows the leader's wall clock.
     return published == null
-        || (published != UNKNOWN
+        || (published > WALL_CLOCK_CONFIRMED
             && Math.abs(wall.ahead().toMillis() + published - aheadOfWallMs()) < JUMP_MS);
   }
 

@@ -9,6 +9,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
+import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
@@ -16,7 +17,6 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -33,7 +33,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
-import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +63,7 @@ public final class RecordMergeCoordinator implements TableListener {
   /** The last-known replica. Records that it already has are not forwarded. */
   private final TableView table;
 
-  private final ToLongFunction<Kind> aheadMs;
+  private final LeaderClockOffset clock;
 
   /** Whether all members support stable Pound service IDs in session keys. */
   private final BooleanSupplier readsLabels;
@@ -100,23 +99,22 @@ public final class RecordMergeCoordinator implements TableListener {
   private final AtomicBoolean vipPollScheduled = new AtomicBoolean();
 
   /**
-   * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
-   *     of the replicated state
+   * @param clock converts this host's timestamps to those of the replicated state
    * @param leading supplies the leader's access to the proxies and the kernel, or null on a
    *     follower. It is called on the node thread.
    */
   public RecordMergeCoordinator(
       MemberContext context,
       Cluster cluster,
-      ToLongFunction<Kind> aheadMs,
+      LeaderClockOffset clock,
       Supplier<@Nullable LeaderFeeds> leading) {
     this.runtime = context.runtime();
     this.self = context.name();
     this.raft = context.raft();
     this.table =
         ClockAdjustedTableView.ofLastKnown(
-            context.runtime(), cluster.replica()::lastKnown, aheadMs);
-    this.aheadMs = aheadMs;
+            context.runtime(), cluster.replica()::lastKnown, clock::aheadMs);
+    this.clock = clock;
     this.readsLabels = () -> cluster.gate().mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
     this.cluster = cluster;
     this.leading = leading;
@@ -143,7 +141,7 @@ public final class RecordMergeCoordinator implements TableListener {
               this::mayHaveBeenDeletedInOutage,
               threads.ingest(),
               this::sendRequest,
-              aheadMs,
+              clock::aheadMs,
               this::onLocalRecordQueuedForForwarding,
               this::scheduleForwarding);
       forwarders.put(local.feed(), forwarder);
@@ -265,7 +263,7 @@ public final class RecordMergeCoordinator implements TableListener {
         SessionKey key = put.session().key();
         RecordForwarder forwarder = forwarders.get(Feed.of(key));
         if (forwarder != null) {
-          long ahead = aheadMs.applyAsLong(key.kind());
+          long ahead = clock.aheadMs(key.kind());
           forwarder.discardIfUnusedSince(key, put.session().later(-ahead).usedMs());
         }
       }
@@ -320,13 +318,17 @@ public final class RecordMergeCoordinator implements TableListener {
       return CompletableFuture.failedFuture(e);
     }
     return CompletableFuture.completedFuture(records)
-        .thenComposeAsync(this::mergeForwardedRecordsIfLeader, threads.node())
+        .thenComposeAsync(all -> mergeForwardedRecordsIfLeader(from, all), threads.node())
         .thenApply(RecordForwardingCodec::encodeResponse);
   }
 
-  private CompletableFuture<Boolean> mergeForwardedRecordsIfLeader(List<SessionRecord> records) {
+  private CompletableFuture<Boolean> mergeForwardedRecordsIfLeader(
+      String from, List<SessionRecord> records) {
     LeaderFeeds feeds = leading.get();
-    return feeds == null
+    boolean mayBeMisdated =
+        clock.stickTables.mayUseFormerClock(from, from.equals(self))
+            && records.stream().anyMatch(each -> each.key().kind().ignoresClockSteps());
+    return feeds == null || mayBeMisdated
         ? CompletableFuture.completedFuture(false)
         : feeds.commitAndApplyForwardedRecords(records);
   }

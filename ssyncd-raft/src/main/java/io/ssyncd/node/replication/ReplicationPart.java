@@ -3,7 +3,6 @@ package io.ssyncd.node.replication;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.NodeConfig;
@@ -13,6 +12,8 @@ import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.clock.StickTableClock;
+import io.ssyncd.node.clock.StickTableClockFile;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.EndpointRequestRouter;
 import io.ssyncd.node.feed.FollowerTrafficDetector;
@@ -94,6 +95,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
             feedListener);
     // A new clock offset changes the timestamps that the records must have on this host.
     clockOffset = new LeaderClockOffset(runtime.hostClock(), this::compareAllRecordsAgain);
+    clockFile().read().ifPresent(clockOffset.stickTables::inherit);
     ToLongFunction<Kind> aheadMs = clockOffset::aheadMs;
     context.table().setStickTableTime(clockOffset.stickTables::convertLogTime);
     promotion =
@@ -117,7 +119,8 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
             cluster.replica()::isCaughtUp,
             cluster.vipMonitor()::vipWatch);
     merge =
-        new RecordMergeCoordinator(context, cluster, aheadMs, promotion::leaderFeedsOfCurrentTerm);
+        new RecordMergeCoordinator(
+            context, cluster, clockOffset, promotion::leaderFeedsOfCurrentTerm);
     proposals = new ProposalRouter(context, cluster, clockOffset, feeds, promotion.proposalQueue());
     endpointRequests = new EndpointRequestRouter(context, feeds);
     followerTraffic = new FollowerTrafficDetector(runtime);
@@ -242,16 +245,30 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
     promotion.onRoleChanged(role, term);
   }
 
+  private StickTableClockFile clockFile() {
+    return new StickTableClockFile(context.runtime(), context.config().dataDirectory());
+  }
+
+  private boolean hasStickEntries() {
+    return context.table().count(StickTableClock.KIND) > 0;
+  }
+
   private void updateClockOffsets() {
     clockOffset.updateClockOffsetEstimates(cluster.members().listMembers(), context.name());
   }
 
   public void advancePromotion(LogStatus now) {
     if (clockOffset.stickTables.update(cluster.members().listMembers(), context.name())
-        && Lists.any(context.table().counts().keySet(), each -> each.kind().ignoresClockSteps())) {
+        && hasStickEntries()) {
       compareAllRecordsAgain();
     }
     promotion.tick(now, cluster.mayHoldVip());
+    if (hasStickEntries() && clockOffset.stickTables.takeUnsavedChange()) {
+      context
+          .threads()
+          .persistence()
+          .execute(() -> clockFile().write(clockOffset.stickTables.aheadMs()));
+    }
   }
 
   public void reconcileWithReplicatedState() {

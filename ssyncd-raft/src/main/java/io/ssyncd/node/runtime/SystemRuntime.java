@@ -8,6 +8,8 @@ import java.io.InputStream;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.Instant;
@@ -56,6 +58,12 @@ final class SystemRuntime implements MemberRuntime {
   @Override
   public long currentTimeMillis() {
     return System.currentTimeMillis();
+  }
+
+  @Override
+  public long bootId() throws IOException {
+    String id = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).toString();
+    return UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
   }
 
   /** The first field of the file always has two decimals. */

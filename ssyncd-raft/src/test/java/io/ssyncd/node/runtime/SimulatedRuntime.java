@@ -49,6 +49,7 @@ public final class SimulatedRuntime implements MemberRuntime {
   private @Nullable HostClock hostClock;
   private long clockErrorMs;
   private long cpuNanos;
+  private long bootId = 1;
   private boolean paused;
   private boolean killed;
 
@@ -123,6 +124,15 @@ public final class SimulatedRuntime implements MemberRuntime {
   @Override
   public long currentTimeMillis() {
     return START_MS + simulator.nanos() / 1_000_000 + clockErrorMs;
+  }
+
+  public void setBootId(long id) {
+    bootId = id;
+  }
+
+  @Override
+  public long bootId() {
+    return bootId;
   }
 
   @Override

@@ -41,6 +41,7 @@ final class Host implements VipWatch.HostNetworkState {
   boolean startedWithoutBetterClocks;
 
   boolean holdsVip;
+  boolean hasStrayVip;
   int trackValue;
 
   /** The daemon's process and its log; null while no daemon runs. */
@@ -56,6 +57,7 @@ final class Host implements VipWatch.HostNetworkState {
   private @Nullable GuardModel guard;
   private Duration clockError = Duration.ZERO;
   private boolean restartWhenStopped;
+  private int boots;
 
   /** When the daemon started, or last lacked a leader while it was still learning the time. */
   private long aloneNanos;
@@ -78,7 +80,7 @@ final class Host implements VipWatch.HostNetworkState {
 
   @Override
   public boolean hasAddress(InetAddress vip) {
-    return holdsVip;
+    return holdsVip || hasStrayVip;
   }
 
   @Override
@@ -92,6 +94,7 @@ final class Host implements VipWatch.HostNetworkState {
     }
     site.trace(name, "boots");
     powered = true;
+    boots++;
     if (site.mode.hasTrackFile() && !witness) {
       trackValue = TrackFile.FORCE_FAULT;
       guard = new GuardModel(site, this);
@@ -127,6 +130,7 @@ final class Host implements VipWatch.HostNetworkState {
     site.trace(name, "starts its daemon");
     process = site.simulator.newProcess(name);
     process.stepClock(clockError);
+    process.setBootId(boots);
     startedWithoutBetterClocks |=
         !clockError.isZero()
             && site.hosts.stream()

@@ -378,7 +378,7 @@ final class Oracle {
   }
 
   /** Returns the warnings that make {@code ssyncdctl status} exit with 1. */
-  private static List<Warning> faults(NodeStatus status) {
+  static List<Warning> faults(NodeStatus status) {
     return status.warnings().stream()
         .filter(warning -> WarningCatalogue.severityOf(warning).makesMemberUnhealthy())
         .toList();

@@ -1,0 +1,194 @@
+package io.ssyncd.haproxy.model;
+
+import static io.ssyncd.node.simulation.ScriptedSite.ALL;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.node.simulation.ScriptedSite;
+import io.ssyncd.session.SessionRecord;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** Scripts the outages and clock errors that the random histories rarely reach. */
+@Tag("haproxy")
+class OutageAndClockTest {
+  private static final long SEED = Long.getLong("ssyncd.seed", 1);
+
+  @TempDir Path directory;
+  private HaproxyProxies proxies;
+  private ScriptedSite site;
+
+  /** The server that each client must keep. */
+  private final Map<String, String> expected = new TreeMap<>();
+
+  private void boot(boolean activeActive) {
+    proxies = new HaproxyProxies(activeActive);
+    site = new ScriptedSite(SEED, proxies, directory);
+    visit(site.leader(), "established");
+    runSeconds(8);
+  }
+
+  @AfterEach
+  void close() {
+    site.close();
+  }
+
+  private void runSeconds(int seconds) {
+    site.runFor(Duration.ofSeconds(seconds));
+  }
+
+  private void visit(int host, String client) {
+    expected.put(client, proxies.haproxy(host).visit(client));
+  }
+
+  private void assertAllProxiesHaveTheClients() {
+    for (int host : ALL) {
+      assertThat(proxies.haproxy(host).assignments()).as(site::describe).isEqualTo(expected);
+    }
+  }
+
+  private long lastUseOfOldestRecordMs() {
+    return site.committed().records(HaproxyProxies.TABLE).stream()
+        .mapToLong(SessionRecord::usedMs)
+        .min()
+        .orElseThrow();
+  }
+
+  /** Returns a standby that holds the VIP, and an entry whose deletion it may have missed. */
+  private int restartStandbyFromASnapshot() throws IOException {
+    boot(/* activeActive= */ false);
+    int standby = (site.leader() + 1) % ALL.size();
+    site.enterMaintenanceMode(standby);
+    site.killDaemon(standby);
+    site.setStrayVip(standby, true);
+    proxies.haproxy(standby).visit("doubtful");
+    visit(site.leader(), "missed");
+    runSeconds(5);
+    site.compactLeadersLog();
+    site.startDaemon(standby);
+    runSeconds(10);
+    assertThat(proxies.haproxy(standby).assignments()).containsKeys("doubtful", "missed");
+    return standby;
+  }
+
+  @Test
+  void standbyErasesDoubtfulEntriesAsSoonAsTheVipLeaves() throws IOException {
+    int standby = restartStandbyFromASnapshot();
+
+    site.setStrayVip(standby, false);
+    runSeconds(3);
+
+    assertAllProxiesHaveTheClients();
+    assertThat(site.faults(standby)).doesNotContain("haproxy-table-differs");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void statusShowsADoubtfulEntryUntilItIsUsedOrCleared(boolean used) throws IOException {
+    int standby = restartStandbyFromASnapshot();
+    assertThat(site.faults(standby)).contains("haproxy-table-differs");
+
+    if (used) {
+      visit(standby, "doubtful");
+    } else {
+      proxies.haproxy(standby).command("clear table shop key doubtful");
+    }
+    runSeconds(10);
+
+    assertAllProxiesHaveTheClients();
+    assertThat(site.faults(standby)).doesNotContain("haproxy-table-differs");
+  }
+
+  @Test
+  void entriesThatAreForwardedDuringAConversionDoNotExpire() {
+    boot(/* activeActive= */ false);
+    int standby = (site.leader() + 1) % ALL.size();
+    site.setStrayVip(standby, true);
+    long usedMs = lastUseOfOldestRecordMs();
+    ALL.forEach(host -> site.stepClock(host, Duration.ofHours(1)));
+    runSeconds(9);
+
+    for (int client = 0; client < 250; client++) {
+      visit(standby, "new" + client);
+      site.runFor(Duration.ofMillis(20));
+    }
+    runSeconds(10);
+
+    assertAllProxiesHaveTheClients();
+    assertThat(lastUseOfOldestRecordMs() - usedMs).isBetween(3_599_000L, 3_601_000L);
+  }
+
+  /** Either of the first two daemons can have the wrong clock, so it leads in one of the cases. */
+  @ParameterizedTest
+  @CsvSource({
+    "false, 0, 60, false", "false, 1, 60, false", "false, 0, -60, false", "false, 1, -60, false",
+    "true, 0, 60, false", "true, 1, 60, false", "true, 0, -60, false", "true, 1, -60, false",
+    "false, 0, 60, true", "false, 1, 60, true", "false, 0, -60, true", "false, 1, -60, true",
+    "true, 0, 60, true", "true, 1, 60, true", "true, 0, -60, true", "true, 1, -60, true",
+  })
+  void oneWrongClockDoesNoHarmWhenAllDaemonsStart(
+      boolean activeActive, int wrong, int minutes, boolean reboots) {
+    boot(activeActive);
+    long usedMs = lastUseOfOldestRecordMs();
+    List<Integer> running = ALL.stream().filter(host -> !reboots || host != wrong).toList();
+    running.forEach(host -> visit(site.leader(), "banned" + host));
+    runSeconds(2);
+    ALL.forEach(site::killDaemon);
+    site.stepClock(wrong, Duration.ofMinutes(minutes));
+    runSeconds(5);
+    for (int host : running) {
+      proxies.haproxy(host).command("set table shop key banned" + host + " data.gpt0 1");
+      visit(host, "new" + host);
+    }
+    runSeconds(5);
+
+    if (reboots) {
+      site.reboot(wrong);
+    }
+    site.startDaemon(0);
+    site.startDaemon(1);
+    runSeconds(10);
+    assertThat(site.faults(0)).contains("clock-offset");
+    site.startDaemon(2);
+    runSeconds(20);
+
+    assertAllProxiesHaveTheClients();
+    for (int host : ALL) {
+      assertThat(running)
+          .as(site::describe)
+          .allMatch(origin -> proxies.haproxy(host).tagOf("banned" + origin) == 1);
+    }
+    assertThat(lastUseOfOldestRecordMs() - usedMs).isBetween(-1000L, 1000L);
+  }
+
+  /** Nothing tells the first two hosts which clock is right, so the slow one may prevail. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void slowClockAtABootLeavesNoEntryInTheFuture(int wrong) {
+    boot(/* activeActive= */ true);
+    long usedMs = lastUseOfOldestRecordMs();
+    ALL.forEach(site::killDaemon);
+    site.stepClock(wrong, Duration.ofHours(-1));
+    site.reboot(0);
+    site.reboot(1);
+    runSeconds(10);
+    assertThat(site.faults(0)).contains("clock-offset");
+    site.reboot(2);
+    runSeconds(10);
+    site.stepClock(wrong, Duration.ofHours(1));
+    runSeconds(25);
+
+    assertAllProxiesHaveTheClients();
+    assertThat(lastUseOfOldestRecordMs() - usedMs).isBetween(-1000L, 53_000L);
+  }
+}
