@@ -2,6 +2,7 @@ package io.ssyncd.daemon;
 
 import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.NotConfiguredHandlers;
 import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.data.DatasetControlAndMonitoring;
 import io.ssyncd.daemon.directories.DirectoryControlAndMonitoring;
@@ -54,10 +55,9 @@ final class OptionalServices implements AutoCloseable {
    * that the service is not configured.
    */
   Map<String, ControlHandler> controlHandlers() {
-    Map<String, ControlHandler> handlers =
-        new TreeMap<>(FileSetControlAndMonitoring.notConfiguredHandlers());
-    handlers.putAll(DatasetControlAndMonitoring.notConfiguredHandlers());
-    handlers.putAll(DirectoryControlAndMonitoring.notConfiguredHandlers());
+    Map<String, ControlHandler> handlers = new TreeMap<>(NotConfiguredHandlers.fileSets());
+    handlers.putAll(NotConfiguredHandlers.datasets());
+    handlers.putAll(NotConfiguredHandlers.directories());
     parts.forEach(part -> handlers.putAll(part.controlHandlers()));
     return handlers;
   }

@@ -88,15 +88,6 @@ public final class DatasetControlAndMonitoring implements OptionalServiceControl
     return all;
   }
 
-  /** Returns the handlers of a daemon without datasets, which respond with an error. */
-  public static Map<String, ControlHandler> notConfiguredHandlers() {
-    return OptionalServiceControl.notConfigured(
-        "data",
-        List.of("status", "start", "snapshot", "pull", "drop"),
-        "no datasets are configured. Add ssyncd.data.sets.NAME { zfs = ..., copies = ... } on all"
-            + " members, and restart them one at a time");
-  }
-
   @Override
   public Map<String, ControlHandler> controlHandlers() {
     return new DatasetHandlers(sets).handlersByName();

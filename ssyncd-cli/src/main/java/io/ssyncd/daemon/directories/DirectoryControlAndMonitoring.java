@@ -45,24 +45,6 @@ public final class DirectoryControlAndMonitoring implements OptionalServiceContr
     return new DirectoryControlAndMonitoring(service);
   }
 
-  /** Returns the handlers of a daemon without shared directories, which respond with an error. */
-  public static Map<String, ControlHandler> notConfiguredHandlers() {
-    return OptionalServiceControl.notConfigured(
-        "directories",
-        List.of(
-            "status",
-            "conflicts",
-            "trash",
-            "empty-trash",
-            "dismiss",
-            "restore",
-            "refill",
-            "confirm",
-            "verify"),
-        "no shared directories are configured. Add ssyncd.directories.sets.NAME { path ="
-            + " ... } on all members, and restart them one at a time");
-  }
-
   @Override
   public Map<String, ControlHandler> controlHandlers() {
     return new DirectoryHandlers(directories).handlersByName();

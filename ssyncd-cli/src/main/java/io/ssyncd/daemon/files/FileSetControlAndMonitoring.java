@@ -80,15 +80,6 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
                             + " file sets")));
   }
 
-  /** Returns the handlers of a daemon without file sets, which respond with an error. */
-  public static Map<String, ControlHandler> notConfiguredHandlers() {
-    return OptionalServiceControl.notConfigured(
-        "files",
-        List.of("status", "history", "diff", "write", "dismiss", "restore"),
-        "no file sets are configured. Add ssyncd.files.sets.NAME { path = ... } on all members, and"
-            + " restart them one at a time");
-  }
-
   @Override
   public Map<String, ControlHandler> controlHandlers() {
     return new FileSetHandlers(sets).handlersByName();

@@ -13,6 +13,7 @@ import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotConfiguredHandlers;
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetSnapshot;
 import io.ssyncd.data.DatasetStatus;
@@ -202,12 +203,9 @@ class DatasetControlAndMonitoringTest {
 
   @Test
   void dataCommandsReportConfigurationErrorWithoutDataSection() throws Exception {
-    assertThat(DatasetControlAndMonitoring.notConfiguredHandlers())
-        .containsOnlyKeys(handlers.keySet());
+    assertThat(NotConfiguredHandlers.datasets()).containsOnlyKeys(handlers.keySet());
     RecordingReply reply = new RecordingReply();
-    DatasetControlAndMonitoring.notConfiguredHandlers()
-        .get("data-status")
-        .handle(json("{}"), reply);
+    NotConfiguredHandlers.datasets().get("data-status").handle(json("{}"), reply);
     assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
   }
 

@@ -16,6 +16,7 @@ import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotConfiguredHandlers;
 import io.ssyncd.directories.Directories;
 import io.ssyncd.directories.DirectoryStatus;
 import io.ssyncd.directories.DirectoryStatus.State;
@@ -138,7 +139,7 @@ class DirectoryCommandsTest {
         .contains("\"failed\":1")
         .doesNotContain("img", "private");
     assertThat(part.controlHandlers().keySet())
-        .isEqualTo(DirectoryControlAndMonitoring.notConfiguredHandlers().keySet())
+        .isEqualTo(NotConfiguredHandlers.directories().keySet())
         .filteredOn(ControlAccessRole.VIEWERS::allowsCommand)
         .containsExactly("directories-status");
   }

@@ -15,6 +15,7 @@ import io.ssyncd.daemon.control.RecordingReply;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotConfiguredHandlers;
 import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.files.ConflictDismissalResult;
 import io.ssyncd.files.FileSet;
@@ -371,12 +372,9 @@ class FileSetCommandsTest {
 
   @Test
   void errorNamesRequiredSettingWhenNoFileSetIsConfigured() throws Exception {
-    assertThat(FileSetControlAndMonitoring.notConfiguredHandlers())
-        .containsOnlyKeys(part.controlHandlers().keySet());
+    assertThat(NotConfiguredHandlers.fileSets()).containsOnlyKeys(part.controlHandlers().keySet());
     RecordingReply reply = new RecordingReply(VIEWER);
-    FileSetControlAndMonitoring.notConfiguredHandlers()
-        .get("files-status")
-        .handle(request(), reply);
+    NotConfiguredHandlers.fileSets().get("files-status").handle(request(), reply);
     assertThat(reply.exit).isEqualTo(ExitCode.CONFIGURATION);
     assertThat(reply.error).contains("ssyncd.files.sets.NAME");
   }

@@ -7,7 +7,6 @@ import io.ssyncd.node.StatusPart;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Collectors;
 
 /**
  * Supplies the control commands, metrics and status of an optional service, such as file sets or
@@ -35,13 +34,4 @@ public interface OptionalServiceControl extends StatusPart, AutoCloseable {
   /** Releases the service's resources. Called after the member has been closed. */
   @Override
   void close();
-
-  /**
-   * Returns handlers that respond to the commands {@code GROUP-VERB} of a service that is not
-   * configured.
-   */
-  static Map<String, ControlHandler> notConfigured(String group, List<String> verbs, String error) {
-    ControlHandler refuse = (request, reply) -> reply.sendError(ExitCode.CONFIGURATION, error);
-    return verbs.stream().collect(Collectors.toMap(verb -> group + "-" + verb, verb -> refuse));
-  }
 }

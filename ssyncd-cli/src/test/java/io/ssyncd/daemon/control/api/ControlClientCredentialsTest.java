@@ -11,9 +11,6 @@ import io.ssyncd.daemon.control.ControlClientProcess;
 import io.ssyncd.daemon.control.ControlDispatcher;
 import io.ssyncd.daemon.control.TestFarm;
 import io.ssyncd.daemon.control.socket.ControlSockets;
-import io.ssyncd.daemon.data.DatasetControlAndMonitoring;
-import io.ssyncd.daemon.directories.DirectoryControlAndMonitoring;
-import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.SettingsFile;
@@ -97,9 +94,9 @@ class ControlClientCredentialsTest {
             .start(dir.resolve("data"));
     dispatcher = new ControlDispatcher(node, () -> {});
     dispatcher.register(new LegacyCompatibilityServices(settings, node).handlersByName());
-    dispatcher.register(FileSetControlAndMonitoring.notConfiguredHandlers());
-    dispatcher.register(DatasetControlAndMonitoring.notConfiguredHandlers());
-    dispatcher.register(DirectoryControlAndMonitoring.notConfiguredHandlers());
+    dispatcher.register(NotConfiguredHandlers.fileSets());
+    dispatcher.register(NotConfiguredHandlers.datasets());
+    dispatcher.register(NotConfiguredHandlers.directories());
     // The real reload handler needs a configuration file, so this test registers a stub.
     dispatcher.register(
         Map.of("reload", (request, reply) -> reply.sendResult(ExitCode.OK, request)));
