@@ -212,8 +212,8 @@ final class ForwardedRecordWriter {
     }
     if (error != null && !failing && !leaderTerm.hasEnded()) {
       log.warn(
-          "{}: {} sessions received from a standby could not be written to Pound. The write will be"
-              + " retried. Cause: {}",
+          "{}: {} sessions received from a standby could not be written to the proxy. The write"
+              + " will be retried. Cause: {}",
           local.feed(),
           keys.size(),
           FailureCause.messageOf(FailureCause.unwrap(error)));

@@ -77,6 +77,9 @@ public final class LeaderFeed {
   /** Whether the sink requested a write while {@link #write} was running. */
   private boolean writeRequested;
 
+  /** Keeps a proxy that always looks empty from being restored in a loop. */
+  private boolean proxyWasFilled;
+
   private @Nullable Long lastRestartNanos;
 
   /**
@@ -366,6 +369,24 @@ public final class LeaderFeed {
         && Lists.any(moves, each -> feed().covers(each.key().scope()))) {
       // A resync takes microseconds per record, so this limits its share of the CPU time.
       delayedResync.runWithin(RESYNC_DELAY.plusMillis(localTimeTable.count(feed().kind()) / 20));
+    }
+  }
+
+  /**
+   * Restores the sessions after a restart of the proxy that its source does not report. A paused
+   * source reports none, and a write of forwarded sessions can fill the new process before a
+   * running source sees it.
+   */
+  void restoreAfterUnreportedRestart() {
+    if (!feed().kind().isProxy() || !writeAttempted || !areRecordsRestored()) {
+      return;
+    }
+    boolean empty = local.isProxyEmptyAfterRestart();
+    if (!empty && !local.backlog().awaitsRefill()) {
+      proxyWasFilled = true;
+    } else if (proxyWasFilled && (phase == PromotionPhase.WRITTEN || !empty)) {
+      proxyWasFilled = false;
+      loop.execute(this::onProxyRestarted);
     }
   }
 

@@ -101,6 +101,7 @@ public final class LeaderFeeds {
           && order.indexOf(feed.feed().kind()) <= currentKindIndex) {
         feed.startRestoringRecords();
       }
+      feed.restoreAfterUnreportedRestart();
     }
   }
 

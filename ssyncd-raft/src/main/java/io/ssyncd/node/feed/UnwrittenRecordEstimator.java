@@ -194,6 +194,11 @@ final class UnwrittenRecordEstimator {
     running = null;
   }
 
+  /** Returns whether no write of all records has followed their last loss, and none is running. */
+  synchronized boolean awaitsRefill() {
+    return refills < losses && running == null;
+  }
+
   synchronized boolean isWriting() {
     return running != null;
   }

@@ -82,6 +82,25 @@ class VipTest {
   }
 
   @Test
+  void leaderRefillsARestartedPoundBeforeTheVipArrives() {
+    cluster.addresses.get("a").add(vip);
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.log.refuseTransfers(true);
+    cluster.addresses.get("a").clear();
+    cluster.awaitState("a", NodeState.VERIFIED);
+
+    cluster.farmEndpoint("a").restart();
+
+    time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
+    cluster.addresses.get("a").add(vip);
+    cluster.awaitState("a", NodeState.INGESTING);
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
+    assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(2);
+  }
+
+  @Test
   void leaderWithoutTheVipDoesNotReplicateDeletions() {
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
