@@ -539,14 +539,16 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     List<Warning> all = new ArrayList<>(monitor.warnings());
     all.addAll(fullTables.warnings());
     OpaqueKey key = doubtful.peek();
-    if (key != null) {
+    // A leader replicates the entries, and "clear table" there would empty every member's table.
+    if (key != null && !link.isIngesting()) {
       all.add(
           HaproxyWarning.HAPROXY_TABLE_DIFFERS.createWarning(
               "Stick table "
                   + key.scopeName()
                   + " has entries that the cluster may have deleted while this daemon was down, so"
                   + " they are not replicated. If this host serves clients, make it the leader."
-                  + " Otherwise run \"clear table\" on its HAProxy, which ssyncd then refills."));
+                  + " Otherwise let them expire, or run \"clear table\" on this standby's HAProxy"
+                  + " only, and refill it at once with \"ssyncdctl write haproxy\"."));
     }
     return all;
   }

@@ -256,7 +256,7 @@ final class StickTableWrite {
       }
       if (context.order().targetsIdleStandby()) {
         erase(local);
-      } else {
+      } else if (!local.entry().isBlank()) {
         kept.add(local.entry().key());
       }
     }
