@@ -11,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -22,7 +23,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** Scripts the outages and clock errors that the random histories rarely reach. */
 @Tag("haproxy")
 class OutageAndClockTest {
-  private static final long SEED = Long.getLong("ssyncd.seed", 1);
+  /** With the default seed, proposals are in flight when a new leader starts its conversion. */
+  private static final long SEED = Long.getLong("ssyncd.seed", 2);
 
   @TempDir Path directory;
   private HaproxyProxies proxies;
@@ -126,6 +128,107 @@ class OutageAndClockTest {
 
     assertAllProxiesHaveTheClients();
     assertThat(lastUseOfOldestRecordMs() - usedMs).isBetween(3_599_000L, 3_601_000L);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 3600", "false, 15", "false, -3600", "true, 3600", "true, -3600"})
+  void conversionRevertsNoChangeOfAStandby(boolean activeActive, int seconds) {
+    boot(activeActive);
+    int standby = (site.leader() + 1) % ALL.size();
+    List<String> clients = IntStream.range(0, 250).mapToObj(number -> "old" + number).toList();
+    clients.forEach(client -> visit(site.leader(), client));
+    runSeconds(2);
+    site.setStrayVip(standby, true);
+    ALL.forEach(host -> site.stepClock(host, Duration.ofSeconds(seconds)));
+    runSeconds(9);
+
+    for (String client : clients) {
+      proxies.haproxy(standby).command("set table shop key " + client + " data.gpt0 1");
+      site.runFor(Duration.ofMillis(20));
+    }
+    runSeconds(10);
+
+    assertAllProxiesHaveTheClients();
+    for (int host : ALL) {
+      assertThat(clients).filteredOn(client -> proxies.haproxy(host).tagOf(client) != 1).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 60", "false, -60", "true, 60", "true, -60"})
+  void entriesFollowAStepOfAllClocksWhileAllDaemonsAreDown(boolean activeActive, int minutes) {
+    boot(activeActive);
+    long usedMs = lastUseOfOldestRecordMs();
+    ALL.forEach(host -> visit(site.leader(), "banned" + host));
+    runSeconds(2);
+    ALL.forEach(site::killDaemon);
+    ALL.forEach(host -> site.stepClock(host, Duration.ofMinutes(minutes)));
+    runSeconds(5);
+    for (int host : ALL) {
+      proxies.haproxy(host).command("set table shop key banned" + host + " data.gpt0 1");
+      visit(host, "new" + host);
+    }
+    runSeconds(5);
+
+    site.startDaemon(0);
+    site.startDaemon(1);
+    runSeconds(10);
+    site.startDaemon(2);
+    runSeconds(20);
+
+    assertAllProxiesHaveTheClients();
+    for (int host : ALL) {
+      assertThat(ALL)
+          .as(site::describe)
+          .allMatch(origin -> proxies.haproxy(host).tagOf("banned" + origin) == 1);
+    }
+    assertThat(lastUseOfOldestRecordMs() - usedMs - minutes * 60_000L).isBetween(-1000L, 1000L);
+  }
+
+  /** The rebooted host has no saved clock with which to contradict the outdated one. */
+  @ParameterizedTest
+  @ValueSource(ints = {0, 1})
+  void clockThatWasSavedBeforeAConversionDoesNotRepeatIt(int outdated) {
+    boot(/* activeActive= */ false);
+    site.killDaemon(outdated);
+    ALL.forEach(host -> site.stepClock(host, Duration.ofHours(-1)));
+    runSeconds(25);
+    long usedMs = lastUseOfOldestRecordMs();
+    site.killDaemon(2);
+
+    site.reboot(1 - outdated);
+    site.startDaemon(outdated);
+    runSeconds(25);
+
+    assertThat(lastUseOfOldestRecordMs() - usedMs).as(site::describe).isBetween(-1000L, 1000L);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 50", "false, -50", "true, 50", "true, -50"})
+  void conversionByMillisecondsAtAHandoverRevertsNoChange(boolean activeActive, int millis)
+      throws IOException {
+    boot(activeActive);
+    int leader = site.leader();
+    List<Integer> others = ALL.stream().filter(host -> host != leader).toList();
+    List<String> clients = IntStream.range(0, 250).mapToObj(number -> "old" + number).toList();
+    clients.forEach(client -> visit(leader, client));
+    others.forEach(host -> site.stepClock(host, Duration.ofMillis(millis)));
+    runSeconds(5);
+    others.forEach(host -> site.setStrayVip(host, true));
+    site.enterMaintenanceMode(leader);
+
+    for (int i = 0; i < clients.size(); i++) {
+      proxies
+          .haproxy(others.get(i % 2))
+          .command("set table shop key " + clients.get(i) + " data.gpt0 1");
+      site.runFor(Duration.ofMillis(2));
+    }
+    assertThat(site.leader()).isNotEqualTo(leader);
+    runSeconds(10);
+
+    for (int host : others) {
+      assertThat(clients).filteredOn(client -> proxies.haproxy(host).tagOf(client) != 1).isEmpty();
+    }
   }
 
   /** Either of the first two daemons can have the wrong clock, so it leads in one of the cases. */

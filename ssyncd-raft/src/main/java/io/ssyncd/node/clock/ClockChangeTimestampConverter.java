@@ -8,11 +8,14 @@ import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,7 +38,7 @@ public final class ClockChangeTimestampConverter {
   private final Supplier<CompletableFuture<Void>> drained;
   private final NodeLoop loop;
   private @Nullable CompletableFuture<Void> currentRun;
-  private long stickShiftMs;
+  private volatile long stickShiftMs;
 
   /**
    * @param table the replicated state, with timestamps not converted to this host's clock
@@ -82,13 +85,13 @@ public final class ClockChangeTimestampConverter {
     CompletableFuture<Void> done = new CompletableFuture<>();
     currentRun = done;
     long ahead = clock.aheadMs;
-    long stickNowMs = runtime.hostClock().unsteppedMillis() + clock.stickTables.aheadMs();
+
     List<SessionRecord> records = new ArrayList<>();
     for (Scope scope : table.counts().keySet()) {
       long shiftMs = scope.kind().ignoresClockSteps() ? stickShiftMs : ahead;
       // Overrides never expire, and a converted copy could overwrite a member's newer proposal.
       if (shiftMs != 0 && !scope.kind().isProxy() && !scope.kind().isOverride()) {
-        table.records(scope).forEach(record -> records.add(convert(record, shiftMs, stickNowMs)));
+        table.records(scope).forEach(record -> records.add(record.later(-shiftMs)));
       }
     }
     if (ahead == 0 && records.isEmpty()) {
@@ -104,12 +107,24 @@ public final class ClockChangeTimestampConverter {
     return done;
   }
 
-  /** A stick entry in the future precedes a start with a slow clock, and has the right time. */
-  private static SessionRecord convert(SessionRecord record, long shiftMs, long stickNowMs) {
-    long leadMs = record.usedMs() - stickNowMs;
-    boolean inFuture =
-        record.key().kind().ignoresClockSteps() && leadMs >= HostClock.LEAST_JUMP.toMillis();
-    return record.later(inFuture ? Math.min(0, -leadMs - shiftMs) : -shiftMs);
+  /**
+   * Returns the version of a queued record that enters a batch. Members keep changing stick entries
+   * during a conversion by less than a step, so the queued copy could revert a change. Runs on the
+   * ingest thread.
+   */
+  public Optional<SessionRecord> refresh(SessionRecord queued, Predicate<SessionKey> isInBatch) {
+    if (!queued.key().kind().ignoresClockSteps()) {
+      return Optional.of(queued);
+    }
+    SessionRecord held = table.get(queued.key());
+    if (held == null || isInBatch.test(held.key())) {
+      return Optional.empty();
+    }
+    // An entry in the future precedes a start with a slow clock, and has the right time.
+    long leadMs =
+        held.usedMs() - runtime.hostClock().unsteppedMillis() - clock.stickTables.aheadMs();
+    boolean inFuture = leadMs >= HostClock.LEAST_JUMP.toMillis();
+    return Optional.of(held.later(inFuture ? Math.min(0, -leadMs - stickShiftMs) : -stickShiftMs));
   }
 
   /**

@@ -9,9 +9,9 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.session.Kind;
+import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,10 +26,11 @@ public final class StickTableClock {
   /** A member publishes this value and uses cluster time until it leads or copies the clock. */
   static final long UNKNOWN = Long.MIN_VALUE;
 
-  /**
-   * Replaces {@link #UNKNOWN} if the member's wall clock agrees with the clock that it has saved.
-   */
-  static final long WALL_CLOCK_CONFIRMED = UNKNOWN + 1;
+  /** In place of {@link #UNKNOWN}, a member publishes this plus the offset of its saved clock. */
+  private static final long SAVED = Long.MIN_VALUE / 2;
+
+  /** Smaller published values come from a member that does not know the clock yet. */
+  private static final long LEAST_KNOWN = SAVED / 2;
 
   /** A step shows in a member's clock samples and in its status message at different times. */
   static final long CONFIRMATION_MS = 3000;
@@ -49,6 +50,14 @@ public final class StickTableClock {
   private @Nullable Long inheritedMs;
 
   private @Nullable Long savedMs;
+
+  /** Whether enough wall clocks differ from this clock for a new leader to convert the entries. */
+  private volatile boolean mayBeOutvoted;
+
+  /** The last epoch whose entries are known to use this copy of the clock. */
+  private volatile long settledEpoch;
+
+  private final GracePeriod conversionAwaited = new GracePeriod(Duration.ofSeconds(30));
 
   /** The last leader seen, or empty if that leader may still convert the entries. */
   private String leader = "";
@@ -81,19 +90,29 @@ public final class StickTableClock {
     if (known) {
       return aheadMs - host.steppedMillis();
     }
-    boolean confirmed =
-        inheritedMs != null && Math.abs(inheritedMs - host.steppedMillis()) < JUMP_MS;
-    return confirmed ? WALL_CLOCK_CONFIRMED : UNKNOWN;
+    return savedMs == null ? UNKNOWN : SAVED + savedMs - host.steppedMillis();
   }
 
   /** Takes the previous daemon's {@link #aheadMs}. Call before the first update. */
   public synchronized void inherit(long ms) {
     inheritedMs = ms;
+    savedMs = ms;
     aheadMs = guess(host.steppedMillis());
   }
 
-  /** The inherited clock is less precise, so it replaces only a lone wall clock that is wrong. */
+  /**
+   * A saved clock is less precise, so it replaces only wall clocks that are wrong. It may also have
+   * missed a conversion, so it prevails over the other members' wall clocks only if a majority has
+   * saved it.
+   */
   private long guess(long clusterMs) {
+    List<Long> saved = Lists.map(members, this::savedClockOf);
+    for (long ms : saved) {
+      int votes = Lists.filter(saved, other -> Math.abs(other - ms) < JUMP_MS).size();
+      if (2 * votes > members.size() && Math.abs(ms - clusterMs) >= JUMP_MS) {
+        return savedMs != null && Math.abs(savedMs - ms) < JUMP_MS ? savedMs : ms;
+      }
+    }
     return inheritedMs != null
             && !host.knowsOtherClocks()
             && Math.abs(inheritedMs - clusterMs) >= JUMP_MS
@@ -101,15 +120,25 @@ public final class StickTableClock {
         : clusterMs;
   }
 
+  /** Returns the clock that a starting member has saved, as an {@link #aheadMs}. */
+  private @Nullable Long savedClockOf(MemberInfo info) {
+    MemberStatusMessage status = info.statusMessage();
+    ClockOffset wall = info.member().clock();
+    Long published = status == null ? null : status.stickClockAheadMs();
+    return wall == null || published == null || published == UNKNOWN || published >= LEAST_KNOWN
+        ? null
+        : host.steppedMillis() + wall.ahead().toMillis() + (published - SAVED);
+  }
+
   /** Returns the inherited clock's lead over the monotonic clock, or null if there is none. */
   synchronized @Nullable Long findInheritedClock(List<MemberInfo> current) {
     for (int i = 0; !known && inheritedMs == null && i < current.size(); i++) {
-      MemberStatusMessage status = current.get(i).statusMessage();
+      Long ms = savedClockOf(current.get(i));
       ClockOffset wall = current.get(i).member().clock();
-      if (status != null
+      if (ms != null
           && wall != null
-          && Objects.equals(status.stickClockAheadMs(), WALL_CLOCK_CONFIRMED)) {
-        inheritedMs = host.steppedMillis() + wall.ahead().toMillis();
+          && Math.abs(ms - host.steppedMillis() - wall.ahead().toMillis()) < JUMP_MS) {
+        inheritedMs = ms;
       }
     }
     return inheritedMs == null ? null : inheritedMs + host.unsteppedMillis() - host.steadyMillis();
@@ -131,16 +160,14 @@ public final class StickTableClock {
     long clusterMs = host.steppedMillis() - host.offsetFromClusterTimeMillis();
     aheadMs = known ? aheadMs : hasOlderMember() ? host.steppedMillis() : guess(clusterMs);
     boolean starting = !known;
+    settledEpoch = starting ? 0 : settledEpoch;
     boolean disputed = false;
     for (MemberInfo each : members) {
       MemberStatusMessage status = each.statusMessage();
       ClockOffset wall = each.member().clock();
       Long published = status == null ? null : status.stickClockAheadMs();
       long behindMs = published == null ? 0 : published;
-      if (status == null
-          || wall == null
-          || behindMs <= WALL_CLOCK_CONFIRMED
-          || !each.member().reachable()) {
+      if (status == null || wall == null || behindMs < LEAST_KNOWN || !each.member().reachable()) {
         continue;
       }
       String name = each.member().name();
@@ -170,6 +197,37 @@ public final class StickTableClock {
     }
     agreedAtMs = disputed && !starting ? agreedAtMs : host.steadyMillis();
     return aheadMs != before;
+  }
+
+  /**
+   * Predicts the leader's {@link #beginTerm}. Call after an update, with the epoch from before it.
+   */
+  public synchronized void onEpochObserved(long epoch) {
+    long ms = aheadMs - host.steppedMillis();
+    int differing = 0;
+    ClockOffset leaderWall = null;
+    for (MemberInfo each : members) {
+      ClockOffset wall = each.member().clock();
+      differing += wall != null && Math.abs(wall.ahead().toMillis() - ms) >= JUMP_MS ? 1 : 0;
+      leaderWall = each.member().role() == Role.LEADER ? wall : leaderWall;
+    }
+    mayBeOutvoted = differing > 1;
+    boolean awaited =
+        mayBeOutvoted
+            && epoch != settledEpoch
+            && (leaderWall == null
+                || countNear(leaderWall.ahead().toMillis()) > Math.max(countNear(ms), 1));
+    if (conversionAwaited.update(awaited, host.steadyMillis() * 1_000_000) || !awaited) {
+      settledEpoch = epoch;
+    }
+  }
+
+  /**
+   * Returns whether the leader may have converted records to a clock that this member has not
+   * copied yet. Their times cannot be compared with local changes until then.
+   */
+  public boolean awaitsConversion(Kind kind, TableView state) {
+    return mayBeOutvoted && kind == KIND && state.epoch() != settledEpoch;
   }
 
   /**
@@ -237,7 +295,7 @@ public final class StickTableClock {
     Long published = status.stickClockAheadMs();
     // An older release follows the leader's wall clock.
     return published == null
-        || (published > WALL_CLOCK_CONFIRMED
+        || (published >= LEAST_KNOWN
             && Math.abs(wall.ahead().toMillis() + published - aheadOfWallMs()) < JUMP_MS);
   }
 

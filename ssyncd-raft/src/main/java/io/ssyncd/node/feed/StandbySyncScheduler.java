@@ -35,6 +35,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -80,6 +81,7 @@ public final class StandbySyncScheduler implements TableListener {
   private final NodeLoop loop;
   private final BooleanSupplier caughtUp;
   private final Supplier<VipWatch> vip;
+  private final Predicate<Kind> awaitsConversion;
   private volatile CpuBudget budget;
   private final SortedMap<Feed, StandbySyncTracker> feedSyncs = new ConcurrentSkipListMap<>();
   private volatile boolean following;
@@ -89,6 +91,7 @@ public final class StandbySyncScheduler implements TableListener {
    * @param table the replicated state with timestamps in this host's clock
    * @param caughtUp whether this member has applied the committed log once since its start
    * @param vip supplies the VIP's location, if known
+   * @param awaitsConversion selects the records whose times may be on another clock for the moment
    */
   public StandbySyncScheduler(
       MemberRuntime runtime,
@@ -97,7 +100,8 @@ public final class StandbySyncScheduler implements TableListener {
       LocalFeedRegistry feeds,
       NodeLoop loop,
       BooleanSupplier caughtUp,
-      Supplier<VipWatch> vip) {
+      Supplier<VipWatch> vip,
+      Predicate<Kind> awaitsConversion) {
     this.runtime = runtime;
     this.config = config.materialise();
     this.self = config.name();
@@ -106,6 +110,7 @@ public final class StandbySyncScheduler implements TableListener {
     this.loop = loop;
     this.caughtUp = caughtUp;
     this.vip = vip;
+    this.awaitsConversion = awaitsConversion;
     this.budget = new CpuBudget(runtime, this.config.cpuPercent());
   }
 
@@ -124,7 +129,9 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   private boolean mayWrite(LocalFeed local) {
-    return following || (local.isActiveActive() && caughtUp.getAsBoolean());
+    return local.isActiveActive()
+        ? following || caughtUp.getAsBoolean()
+        : following && !awaitsConversion.test(local.feed().kind());
   }
 
   public void reconfigure(NodeConfig.Materialise newSettings) {
@@ -321,6 +328,9 @@ public final class StandbySyncScheduler implements TableListener {
 
     @Override
     public String why() {
+      if (awaitsConversion.test(feed.feed().kind())) {
+        return "the leader is converting the timestamps";
+      }
       return following
           ? "this host is receiving client traffic"
           : "this member no longer follows a leader";

@@ -3,6 +3,7 @@ package io.ssyncd.node.ingest;
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -305,6 +306,12 @@ public final class FeedIntake implements PollingIntake {
   void setFullBatchListener(Runnable listener) {
     synchronized (pending) {
       onFullBatch = listener;
+    }
+  }
+
+  boolean isInFlight(SessionKey key) {
+    synchronized (pending) {
+      return Lists.any(inFlight, each -> key.equals(keyOf(each)));
     }
   }
 

@@ -15,6 +15,7 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.SessionKey;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -331,6 +332,13 @@ public final class IngestBatcher {
     }
     roundRobinOffset = all.isEmpty() ? 0 : (roundRobinOffset + 1) % all.size();
     return from;
+  }
+
+  /** Tells a record filter whether a proposed or forwarded version is in the batch already. */
+  public boolean isReplacedInBatch(SessionKey key) {
+    FeedIntake ahead = priorityIntake;
+    return (proposals != null && proposals.isInFlight(key))
+        || (ahead != null && ahead.isInFlight(key));
   }
 
   private void propose(InFlightBatch inFlightBatch) {

@@ -116,6 +116,10 @@ public final class ProposalQueue implements TableListener {
     return requests.isEmpty() && keysToDeleteAgain.isEmpty();
   }
 
+  boolean isInFlight(SessionKey replicatedKey) {
+    return derivedKeys.contains(replicatedKey);
+  }
+
   boolean holdsFullBatch() {
     return undecidedCount >= EntryCodec.MAX_MUTATIONS;
   }

@@ -177,6 +177,7 @@ public final class ProposalRouter implements ProposalChannel {
     List<Kind> kinds = proposals.stream().map(each -> each.key().kind()).distinct().toList();
     List<LocalFeed> open = kinds.size() == 1 ? feeds.listOpenFeedsOfKinds(kinds) : List.of();
     if (open.isEmpty()
+        || clock.stickTables.awaitsConversion(kinds.get(0), table)
         || (kinds.get(0).ignoresClockSteps()
             && clock.stickTables.mayUseFormerClock(from, from.equals(self)))
         || !(open.get(0).clusterAwareEndpoint() instanceof ProposingEndpoint endpoint)) {

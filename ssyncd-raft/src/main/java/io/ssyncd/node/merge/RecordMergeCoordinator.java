@@ -10,6 +10,7 @@ import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.ReplicaFreshness;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
 import io.ssyncd.node.clock.LeaderClockOffset;
+import io.ssyncd.node.clock.StickTableClock;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
@@ -25,6 +26,7 @@ import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
@@ -203,7 +205,12 @@ public final class RecordMergeCoordinator implements TableListener {
     // Until its replica has caught up, this member cannot tell which records are provisional.
     String leader = cluster.replica().isCaughtUp() ? raft.status().leader() : null;
     boolean waiting = false;
-    for (RecordForwarder forwarder : forwarders.values()) {
+    for (Map.Entry<Feed, RecordForwarder> each : forwarders.entrySet()) {
+      if (clock.stickTables.awaitsConversion(each.getKey().kind(), table)) {
+        waiting = true;
+        continue;
+      }
+      RecordForwarder forwarder = each.getValue();
       waiting |= forwarder.enqueueEligibleRecords(vipGone);
       if (leader != null) {
         forwarder.sendNextBatchToLeader(leader);
@@ -262,7 +269,7 @@ public final class RecordMergeCoordinator implements TableListener {
       if (mutation instanceof Mutation.Put put) {
         SessionKey key = put.session().key();
         RecordForwarder forwarder = forwarders.get(Feed.of(key));
-        if (forwarder != null) {
+        if (forwarder != null && !clock.stickTables.awaitsConversion(key.kind(), table)) {
           long ahead = clock.aheadMs(key.kind());
           forwarder.discardIfUnusedSince(key, put.session().later(-ahead).usedMs());
         }
@@ -326,7 +333,8 @@ public final class RecordMergeCoordinator implements TableListener {
       String from, List<SessionRecord> records) {
     LeaderFeeds feeds = leading.get();
     boolean mayBeMisdated =
-        clock.stickTables.mayUseFormerClock(from, from.equals(self))
+        (clock.stickTables.mayUseFormerClock(from, from.equals(self))
+                || clock.stickTables.awaitsConversion(StickTableClock.KIND, table))
             && records.stream().anyMatch(each -> each.key().kind().ignoresClockSteps());
     return feeds == null || mayBeMisdated
         ? CompletableFuture.completedFuture(false)

@@ -591,6 +591,7 @@ public final class LeaderPromotion {
             rebaseIntake,
             () -> ingest.whenDrained(rebaseIntake),
             loop);
+    rebaseIntake.setRecordFilter(record -> rebase.refresh(record, ingest::isReplacedInBatch));
     return new LeaderFeeds(
         runtime,
         context.config().promotion().write(),

@@ -117,7 +117,8 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
             feeds,
             context.loop(),
             cluster.replica()::isCaughtUp,
-            cluster.vipMonitor()::vipWatch);
+            cluster.vipMonitor()::vipWatch,
+            kind -> clockOffset.stickTables.awaitsConversion(kind, context.table()));
     merge =
         new RecordMergeCoordinator(
             context, cluster, clockOffset, promotion::leaderFeedsOfCurrentTerm);
@@ -258,10 +259,12 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
   }
 
   public void advancePromotion(LogStatus now) {
+    long epoch = context.table().epoch();
     if (clockOffset.stickTables.update(cluster.members().listMembers(), context.name())
         && hasStickEntries()) {
       compareAllRecordsAgain();
     }
+    clockOffset.stickTables.onEpochObserved(epoch);
     promotion.tick(now, cluster.mayHoldVip());
     if (hasStickEntries() && clockOffset.stickTables.takeUnsavedChange()) {
       context

@@ -98,7 +98,8 @@ class StandbySyncSchedulerTest {
             feeds,
             loop,
             () -> true,
-            () -> vip);
+            () -> vip,
+            kind -> false);
     runOnLoop(feeds::reconcileEndpointsWithReplicationState);
     tick(/* quorum= */ true);
     assertWriteCounts(1, 1);
