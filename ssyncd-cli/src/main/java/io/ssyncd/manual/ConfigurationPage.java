@@ -27,8 +27,11 @@ public final class ConfigurationPage {
               + " `ssyncdctl reload` applies changes to the running daemon, and lists the changed"
               + " keys that need a restart. Adding or removing a file set needs a restart, and so"
               + " does any change to a shared directory.",
-          "In key names, a word in capitals stands for a name that you choose. Write durations"
-              + " like `500 ms`, `10 s`, `5 minutes` or `1 h`, and sizes like `160 MiB`.");
+          "In key names, a word in capitals stands for a name that you choose. Write durations like"
+              + " `500 ms`, `10 s`, `5 minutes` or `1 h`, and sizes like `160 MiB`. A duration"
+              + " without a unit is in milliseconds. A value with a colon needs straight double"
+              + " quotes. Single quotes, curly quotes and a trailing semicolon become part of the"
+              + " value.");
 
   static final String EXAMPLE_TITLE =
       "This file configures lb1, one of three balancers that replicate the sticky sessions of an"

@@ -133,12 +133,20 @@ public final class ConfigFileParser {
   }
 
   /**
-   * Rewords the HOCON parser's misleading message about a missing brace, and removes Java exception
+   * Rewords the HOCON parser's misleading messages about punctuation, and removes Java exception
    * names from the message.
    */
   private static String simplifyParserMessage(String message) {
     if (message.indexOf('\0') >= 0) {
       return "the line contains a NUL character; remove it";
+    }
+    if (message.contains("got ':'") || message.contains("token: ':'")) {
+      return "unexpected colon; put an address or any other value with a colon in straight double"
+                 + " quotes (\"), not curly or single quotes";
+    }
+    if (message.contains("';'")) {
+      return "unexpected semicolon; separate settings with line breaks or commas, and start"
+                 + " comments with #";
     }
     return message
         .replace(

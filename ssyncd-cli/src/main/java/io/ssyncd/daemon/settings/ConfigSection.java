@@ -39,6 +39,9 @@ import org.jspecify.annotations.Nullable;
 final class ConfigSection implements KindSettings {
   private static final Pattern PERCENT = Pattern.compile("([0-9]{1,3}) ?%?");
 
+  /** A single or curly quote at the start of a value or list. */
+  private static final Pattern FOREIGN_QUOTE = Pattern.compile("^\\[?['\\u2018-\\u201f]");
+
   private final String path;
   private final @Nullable ConfigObject object;
 
@@ -349,7 +352,10 @@ final class ConfigSection implements KindSettings {
       return value;
     }
     String range = format.apply(min) + " and " + format.apply(max);
-    wrong(key, "must be between " + range + ", not " + string(key, ""));
+    String written = string(key, "");
+    boolean lacksUnit = value instanceof Duration && written.matches("[0-9.]*[1-9][0-9.]*");
+    String hint = lacksUnit ? "; a number without a unit means milliseconds" : "";
+    wrong(key, "must be between " + range + ", not " + written + hint);
     return fallback;
   }
 
@@ -377,11 +383,25 @@ final class ConfigSection implements KindSettings {
   }
 
   private void addProblem(ConfigOrigin where, String key, String message) {
-    String problem = formatOrigin(where) + ": " + fullKeyPath(key) + " " + message;
+    String problem =
+        formatOrigin(where) + ": " + fullKeyPath(key) + " " + message + punctuationHint(key);
     // Avoid duplicate errors, because a key may be read twice.
     if (!problems.contains(problem)) {
       problems.add(problem);
     }
+  }
+
+  /** Names the punctuation of other formats, which HOCON reads as part of a rejected value. */
+  private String punctuationHint(String key) {
+    ConfigValue value = object == null ? null : object.get(key);
+    if (value == null || value instanceof ConfigObject) {
+      return "";
+    }
+    String text = String.valueOf(value.unwrapped());
+    if (FOREIGN_QUOTE.matcher(text).find()) {
+      return "; use straight double quotes (\"), not curly or single quotes";
+    }
+    return text.endsWith(";") ? "; remove the semicolon after the value" : "";
   }
 
   /** Formats a size in configuration file syntax, such as {@code 16 MiB}. */

@@ -79,6 +79,26 @@ class SettingsEncodingTest {
     assertThatThrownBy(() -> SettingsFile.read(bad)).hasMessageContaining(bad + ":3: ssyncd.nodes");
   }
 
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          metrics.listen = 127.0.0.1:7780 | unexpected colon
+          metrics.listen = “127.0.0.1:7780” | not curly or single quotes
+          promotion.vip = [fd00::1] | unexpected colon
+          promotion.gate = “strict” | not curly or single quotes
+          promotion.vip = ['10.0.0.100'] | not curly or single quotes
+          recent.enabled = true; | remove the semicolon
+          recent { enabled = true }; | unexpected semicolon
+          cluster.election-timeout = 2 | not 2; a number without a unit means milliseconds
+          """)
+  void namesTheCauseOfCommonSyntaxMistakes(String line, String cause) throws Exception {
+    Path bad = file(TEXT.replace("node = lb1", "node = lb1\n" + line), StandardCharsets.UTF_8);
+
+    assertThatThrownBy(() -> SettingsFile.read(bad)).hasMessageContainingAll(bad + ":4: ", cause);
+  }
+
   @Test
   void namesTrailingNulCharactersAsTheCause() throws Exception {
     Path bad = file("ssyncd.node = lb1\n\0\0\0", StandardCharsets.UTF_8);
