@@ -77,6 +77,35 @@ class StandbySyncTest {
   }
 
   @Test
+  void leaderWithoutTheVipRefillsItsKernel() throws Exception {
+    InetAddress vip = InetAddress.getByName("10.99.0.1");
+    cluster.vip = List.of(vip);
+    cluster.startAll();
+    cluster.log.elect("a");
+    cluster.awaitState("a", NodeState.VERIFIED);
+    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    cluster.addresses.get("a").add(vip);
+    cluster.awaitState("a", NodeState.INGESTING);
+    ScriptedEndpoint kernel = recentEndpoint("a");
+    kernel.putRecord(entry("T", 1, 5));
+    awaitLocalRecordCount("b", Feed.RECENT, 1);
+    assertThat(kernel.orders).as("writes of an ordinary promotion").hasSize(1);
+    cluster.log.refuseTransfers(true);
+    cluster.addresses.get("a").clear();
+    cluster.awaitState("a", NodeState.VERIFIED);
+
+    kernel.localRecords.clear();
+    kernel.emptied.set(Set.of(Scope.table("T")));
+    awaitLocalRecordCount("a", Feed.RECENT, 1);
+
+    // The sink does not report this loss.
+    kernel.localRecords.clear();
+    cluster.addresses.get("a").add(vip);
+    awaitLocalRecordCount("a", Feed.RECENT, 1);
+    time.awaitThat(() -> kernel.ingesting() && cluster.readTrackValue("a").equals("100"));
+  }
+
+  @Test
   void followersWriteReplicatedRecordsToPoundAndKernel() throws Exception {
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));

@@ -80,6 +80,11 @@ public final class LeaderFeed {
   /** Keeps a proxy that always looks empty from being restored in a loop. */
   private boolean proxyWasFilled;
 
+  private boolean hasIngested;
+
+  /** Whether the kernel may have lost records unnoticed since the VIP left. */
+  private boolean writeWhenIngestResumes;
+
   private @Nullable Long lastRestartNanos;
 
   /**
@@ -318,6 +323,11 @@ public final class LeaderFeed {
     }
     if (local.tryStartIngest(intake)) {
       phase = PromotionPhase.INGESTING;
+      hasIngested = true;
+      if (writeWhenIngestResumes) {
+        writeWhenIngestResumes = false;
+        onWriteRequested();
+      }
     } else {
       scheduleRetry();
     }
@@ -391,6 +401,21 @@ public final class LeaderFeed {
   }
 
   /**
+   * Refills the kernel tables or maps that a firewall reload has emptied, which a paused source
+   * does not report. A sink may miss the loss of records that it did not write itself, so a leader
+   * that has served clients also writes all records in the background when the VIP returns.
+   */
+  void refillKernelWithoutVip() {
+    if (feed().kind().isHeldByProcess() || !writeAttempted || phase != PromotionPhase.WRITTEN) {
+      return;
+    }
+    writeWhenIngestResumes = hasIngested;
+    if (write == null && leaderTerm.holds() && !local.pollExternallyFlushedScopes().isEmpty()) {
+      startRestoringRecords();
+    }
+  }
+
+  /**
    * Stops replicating local changes and schedules a restore of the replicated sessions, because the
    * restarted proxy has no sessions.
    */
@@ -404,10 +429,12 @@ public final class LeaderFeed {
     local.backlog().markAllRecordsUnwritten();
     phase = PromotionPhase.RETRYING;
     Duration pause = delayAfterRestart(runtime.nanoTime());
-    log.info(
-        "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
-            + " process.",
-        feed());
+    if (feed().kind().isHeldByProcess()) {
+      log.info(
+          "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
+              + " process.",
+          feed());
+    }
     CompletableFuture<Void> committed =
         runtime.completeOnTimeout(ingest.whenDrained(intake), null, tuning.drainTimeout());
     var unused = committed.thenRun(() -> loop.schedule(pause, this::retryWrite));

@@ -105,6 +105,14 @@ public final class LeaderFeeds {
     }
   }
 
+  /**
+   * Call several times a second while this leader has a quorum but not the VIP. Without a quorum,
+   * {@code LocalReplicaRestorer} needs the sinks' reports, each of which is delivered only once.
+   */
+  public void refillKernelWithoutVip() {
+    feeds.values().forEach(LeaderFeed::refillKernelWithoutVip);
+  }
+
   private boolean haveInitialRestoresEndedOrTimedOut(Kind kind) {
     return feeds.values().stream()
         .filter(feed -> feed.feed().kind() == kind)

@@ -440,6 +440,9 @@ public final class LeaderPromotion {
     quorum = status.quorum();
     vipMayBeHere = vipMayBeOnThisHost;
     advancePromotion();
+    if (feeds != null && quorum && !vipMayBeHere && !shuttingDown) {
+      feeds.refillKernelWithoutVip();
+    }
   }
 
   /** Starts the writes that are due and performs any state transition whose conditions are met. */

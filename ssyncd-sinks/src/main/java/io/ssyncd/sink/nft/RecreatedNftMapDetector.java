@@ -63,9 +63,9 @@ final class RecreatedNftMapDetector {
   private final Set<Scope> mapsNeedingRewrite = ConcurrentHashMap.newKeySet();
 
   /**
-   * Whether {@link #drainMapsNeedingRewrite} was called since the last check for lost elements.
-   * Only followers call that method. {@link #detectLostElements} skips the check unless this flag
-   * is set, so the checks stop when this member becomes leader.
+   * Whether {@link #drainMapsNeedingRewrite} was called since the last check for lost elements. A
+   * leader that replicates its changes never calls that method. {@link #detectLostElements} skips
+   * the check unless this flag is set, so the checks stop on such a leader.
    */
   private final AtomicBoolean polledSinceVerify = new AtomicBoolean();
 
@@ -149,7 +149,7 @@ final class RecreatedNftMapDetector {
    * Checks whether written elements have disappeared from a follower's nftables maps. The next
    * {@link #drainMapsNeedingRewrite} returns the affected maps. May be called from any thread.
    *
-   * <p>Does nothing on the leader, because the leader replicates a missing element as a deletion
+   * <p>Does nothing on the serving leader, because it replicates a missing element as a deletion
    * instead of restoring it.
    */
   void detectLostElements() {

@@ -16,7 +16,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Detects xt_recent tables that were written but are now empty, because they were flushed or
- * re-created by a rule reload. In both cases a follower must write the replicated entries again.
+ * re-created by a rule reload. In both cases a follower, or a leader without the VIP, must write
+ * the replicated entries again.
  *
  * <p>A poll reads at most one row per table. It runs twice per second, or less often if it would
  * otherwise take more than 1% of the time. Not thread-safe.
@@ -78,12 +79,12 @@ final class EmptiedRecentTableDetector {
 
   /** Returns the tables that have newly become empty, ignoring the poll interval. */
   Set<Scope> findNewlyEmptiedTables() {
-    Set<Scope> found = drainCreatedTables();
+    Set<Scope> found = new HashSet<>();
     for (KernelTable table : tables.known()) {
       // Skip a locked table, because it is being written. The next poll checks it.
       if (table.lock().tryLock()) {
         try {
-          if (wasRecreatedAfterLastKnownWrite(table)) {
+          if (wasRecreatedAfterLastKnownWrite(table) || table.wasDestroyedSinceLeaderWrite()) {
             missing.add(table.name());
           } else if (!hasBecomeEmpty(table)) {
             reported.remove(table.name());
@@ -93,12 +94,17 @@ final class EmptiedRecentTableDetector {
                     + " again.",
                 table.name());
             found.add(Scope.table(table.name()));
+            if (table.isTruth()) {
+              // A leader would otherwise treat the cached rows as deleted on purpose.
+              table.cleared();
+            }
           }
         } finally {
           table.lock().unlock();
         }
       }
     }
+    found.addAll(drainCreatedTables());
     return found;
   }
 

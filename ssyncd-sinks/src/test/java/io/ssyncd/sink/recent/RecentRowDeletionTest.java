@@ -142,6 +142,32 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   }
 
   @Test
+  void leaderRestoresAFlushedTableThatTheSinkHasReported() throws Exception {
+    replicateEntry("T", v4(1), 1000);
+    write(() -> true);
+    kernel.rows("T").clear();
+
+    assertThat(sink.emptied()).containsExactly(Scope.table("T"));
+    write(() -> true);
+
+    assertThat(kernel.rows("T")).containsOnlyKeys(v4(1));
+  }
+
+  @Test
+  void reportsALeadersRecreatedTableEvenIfThePollerSawItFirst() throws Exception {
+    replicateEntry("T", v4(1), 1000);
+    write(() -> true);
+    kernel.createTable("T");
+    assertThat(tables.table("T").isAnew(kernel)).isTrue();
+    tables.table("T").cleared();
+
+    assertThat(sink.emptied()).containsExactly(Scope.table("T"));
+    write(() -> true);
+
+    assertThat(new EmptiedRecentTableDetector(tables).findNewlyEmptiedTables()).isEmpty();
+  }
+
+  @Test
   void reportsEachTableRecreationOnce() throws Exception {
     EmptiedRecentTableDetector emptied = new EmptiedRecentTableDetector(tables);
     assertThat(emptied.findNewlyEmptiedTables()).as("before a write").isEmpty();

@@ -44,6 +44,9 @@ public final class KernelTable {
    */
   private WriteOrder.@Nullable Fence leaderFence;
 
+  /** The {@link #generation} at the time when {@link #leaderFence} was set. */
+  private long leaderGeneration;
+
   private final AtomicLong recreations = new AtomicLong();
 
   private final RestoredRows restored;
@@ -140,6 +143,13 @@ public final class KernelTable {
    */
   public void truthFor(WriteOrder.Fence now) {
     leaderFence = now;
+    leaderGeneration = cachedGeneration();
+  }
+
+  /** Returns whether the kernel has destroyed the table since this leader restored it. */
+  public boolean wasDestroyedSinceLeaderWrite() {
+    WriteOrder.Fence now = leaderFence;
+    return now != null && now.holds() && leaderGeneration != generation();
   }
 
   /**
@@ -290,7 +300,7 @@ public final class KernelTable {
     rows.remove(address);
   }
 
-  /** Records that this member emptied the kernel table at an operator's request. */
+  /** Forgets all cached rows, so that their absence is not replicated as deletions. */
   public void cleared() {
     rows.clear();
   }

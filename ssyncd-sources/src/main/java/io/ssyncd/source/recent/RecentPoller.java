@@ -287,6 +287,9 @@ final class RecentPoller implements Runnable {
     try {
       if (table.isAnew(tables.files())) {
         onTableRecreated(table);
+      } else if (!scannedTables.contains(name) && table.wasDestroyedSinceLeaderWrite()) {
+        // An earlier poller saw the re-creation, but could not request the restore.
+        writeBackWanted = true;
       }
       boolean compare = !scannedTables.contains(name) || tablesToResync.contains(name);
       long before = nestedScanCpuNanos;

@@ -65,6 +65,20 @@ class MissingRowsTest extends RecentSourceFixture {
     assertThat(intake.restoreRequestCount()).isZero();
   }
 
+  @Test
+  void requestsTheRestoreOfATableWhoseRecreationAnEarlierPollerSaw() throws Exception {
+    files.set("T");
+    KernelTable table = tables.table("T");
+    assertThat(table.isAnew(files)).isFalse();
+    table.truthFor(() -> true);
+    files.recreate("T");
+    assertThat(table.isAnew(files)).isTrue();
+
+    source.start(intake);
+
+    await().until(() -> intake.restoreRequestCount() == 1);
+  }
+
   /** The source is stopped and restarted within one term when the leader rewrites another table. */
   @Test
   void leaderReplicatesDeletionMadeWhilePollingWasPaused() {
