@@ -4,6 +4,7 @@ import io.ssyncd.log.Entry;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.MemberContext;
@@ -313,7 +314,7 @@ public final class RecordMergeCoordinator implements TableListener {
   }
 
   private boolean hasRecordsToForward() {
-    return forwarders.values().stream().anyMatch(each -> each.unacknowledgedCount() > 0);
+    return Lists.any(forwarders.values(), each -> each.unacknowledgedCount() > 0);
   }
 
   /** Handles {@link MemberRequest#FORWARD_RECORDS}. */

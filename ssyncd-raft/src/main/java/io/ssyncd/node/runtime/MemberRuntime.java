@@ -38,7 +38,9 @@ public interface MemberRuntime {
   /** Returns the time since the host's boot, which other programs can read too. */
   Duration uptime() throws IOException;
 
-  /** Returns a number other than 0 that changes with each boot of the host. */
+  /**
+   * Returns a number other than 0 that changes with each boot, and whenever {@link #uptime} jumps.
+   */
   long bootId() throws IOException;
 
   /** Returns the clock that detects steps of the wall clock and estimates the cluster time. */

@@ -63,7 +63,10 @@ final class SystemRuntime implements MemberRuntime {
   @Override
   public long bootId() throws IOException {
     String id = Files.readAllLines(Path.of("/proc/sys/kernel/random/boot_id")).toString();
-    return UUID.nameUUIDFromBytes(id.getBytes(StandardCharsets.UTF_8)).getLeastSignificantBits();
+    // A new container can restart the uptime under the host's ID, and a suspend advances it.
+    long uptimeShift = Math.round(uptime().minusNanos(System.nanoTime()).toMillis() / 2000.0);
+    byte[] identity = (id + uptimeShift).getBytes(StandardCharsets.UTF_8);
+    return UUID.nameUUIDFromBytes(identity).getLeastSignificantBits();
   }
 
   /** The first field of the file always has two decimals. */
