@@ -11,6 +11,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.ToLongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -41,6 +42,9 @@ final class EmptiedRecentTableDetector {
    */
   private final Map<String, Long> lastKnownGenerations = new ConcurrentHashMap<>();
 
+  /** The generation of each table's row cache at its last write. */
+  private final Map<String, Long> writtenGenerations = new ConcurrentHashMap<>();
+
   private long dueNanos = System.nanoTime();
 
   EmptiedRecentTableDetector(KernelTables tables) {
@@ -56,8 +60,10 @@ final class EmptiedRecentTableDetector {
   void recordWrite(KernelTable table, boolean lastKnown) {
     missing.remove(table.name());
     if (lastKnown) {
+      writtenGenerations.remove(table.name());
       lastKnownGenerations.put(table.name(), table.generation());
     } else {
+      writtenGenerations.put(table.name(), table.cachedGeneration());
       lastKnownGenerations.remove(table.name());
     }
   }
@@ -84,7 +90,10 @@ final class EmptiedRecentTableDetector {
       // Skip a locked table, because it is being written. The next poll checks it.
       if (table.lock().tryLock()) {
         try {
-          if (wasRecreatedAfterLastKnownWrite(table) || table.wasDestroyedSinceLeaderWrite()) {
+          // A poller that sees a re-creation first drops the cached rows, which hides the loss.
+          if (takeIfOutdated(writtenGenerations, table, KernelTable::cachedGeneration)
+              || takeIfOutdated(lastKnownGenerations, table, KernelTable::generation)
+              || table.wasDestroyedSinceLeaderWrite()) {
             missing.add(table.name());
           } else if (!hasBecomeEmpty(table)) {
             reported.remove(table.name());
@@ -125,11 +134,12 @@ final class EmptiedRecentTableDetector {
     return created;
   }
 
-  private boolean wasRecreatedAfterLastKnownWrite(KernelTable table) {
-    Long written = lastKnownGenerations.get(table.name());
+  private static boolean takeIfOutdated(
+      Map<String, Long> generations, KernelTable table, ToLongFunction<KernelTable> current) {
+    Long written = generations.get(table.name());
     return written != null
-        && written != table.generation()
-        && lastKnownGenerations.remove(table.name(), written);
+        && written != current.applyAsLong(table)
+        && generations.remove(table.name(), written);
   }
 
   private boolean hasBecomeEmpty(KernelTable table) {

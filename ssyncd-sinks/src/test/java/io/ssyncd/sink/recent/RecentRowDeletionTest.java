@@ -168,6 +168,17 @@ class RecentRowDeletionTest extends RecentSinkFixture {
   }
 
   @Test
+  void reportsAFollowersRecreatedTableEvenIfThePollerSawItFirst() throws Exception {
+    replicateEntry("T", v4(1), 1000);
+    writeTableT();
+    kernel.createTable("T");
+    assertThat(tables.table("T").isAnew(kernel)).isTrue();
+    tables.table("T").cleared();
+
+    assertThat(sink.emptied()).containsExactly(Scope.table("T"));
+  }
+
+  @Test
   void reportsEachTableRecreationOnce() throws Exception {
     EmptiedRecentTableDetector emptied = new EmptiedRecentTableDetector(tables);
     assertThat(emptied.findNewlyEmptiedTables()).as("before a write").isEmpty();
