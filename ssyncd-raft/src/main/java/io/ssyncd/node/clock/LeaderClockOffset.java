@@ -175,8 +175,9 @@ public final class LeaderClockOffset {
         && !leaderClockJumped) {
       leaderClockJumped = true;
       log.warn(
-          "The clock of leader {} jumped by {} ms. This host stops correcting xt_recent and"
-              + " nftables timestamps for the clock offset until another member becomes leader.",
+          "The clock of leader {} jumped by {} ms. If this host replicates xt_recent or nftables"
+              + " records, it ignores the clock offset for them until another member becomes"
+              + " leader.",
           ingestingLeader,
           now - aheadOfMonotonicMs);
     }
