@@ -158,8 +158,11 @@ final class RecentTableChangePublisher {
    * @throws IOException if timestamps cannot be converted
    */
   boolean publishStandbyRowChanges() throws IOException, InterruptedException {
-    if (scan.wereAllRowsParsed() && !table.isTruth()) {
-      scan.cachedRowsMissingFromScan().forEach(gone -> table.rows.remove(gone.row.address()));
+    List<CachedRecentRow> missing = scan.cachedRowsMissingFromScan();
+    // The sink recognizes a flushed table by the cached rows that an empty table lacks.
+    boolean flushed = missing.size() == table.rows.size() && scan.changedRows().isEmpty();
+    if (scan.wereAllRowsParsed() && !table.isTruth() && !flushed) {
+      missing.forEach(gone -> table.rows.remove(gone.row.address()));
     }
     boolean changed = false;
     for (RecentRow row : scan.changedRows()) {

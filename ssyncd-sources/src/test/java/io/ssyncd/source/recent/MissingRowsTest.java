@@ -3,9 +3,12 @@ package io.ssyncd.source.recent;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -63,6 +66,34 @@ class MissingRowsTest extends RecentSourceFixture {
         ParsedRecentRows.formatRow(B, 0, then + 1));
     await().until(() -> replicatedEntry(A) != null);
     assertThat(intake.restoreRequestCount()).isZero();
+  }
+
+  @Test
+  void standbyLeavesTheDetectionOfAFlushToTheSink() {
+    startWith(ParsedRecentRows.formatRow(A, 0, then));
+    source.stop();
+    files.set("T");
+
+    source.startReportingLocalChangesAsFollower(
+        new StandbyIntake() {
+          @Override
+          public void offer(SessionRecord record) {}
+
+          @Override
+          public TableView replicatedState() {
+            return intake.table();
+          }
+
+          @Override
+          public boolean allMembersSupportPoundServiceLabels() {
+            return true;
+          }
+        },
+        0);
+    awaitTwoPolls();
+    source.stop();
+
+    assertThat(tables.table("T").knownRows()).isEqualTo(1);
   }
 
   @Test
