@@ -51,6 +51,9 @@ public interface SessionSource {
    * <p>During standby mode, ssyncd also writes replicated records to the same proxy or kernel. The
    * source must not disturb those writes or report them as client activity.
    *
+   * <p>A source may throttle the uses of a record. If a write keeps a newer local record with
+   * another backend, the source must report its last use, or the two versions would stay different.
+   *
    * <p>The source may be stopped or running when this method is called. It must lose no change
    * while it switches modes. Once a restarted member has caught up, it calls this method with a
    * time from before its restart, so that the source can report what clients did meanwhile.

@@ -306,6 +306,9 @@ final class PlainProxies implements ProxyKind {
                     && !isProvisional(session)
                     && !order.targetsIdleStandby()))) {
           tally.unchanged(1);
+          if (standby != null && session.server != held.backend()) {
+            report(held.key(), Long.MIN_VALUE);
+          }
         } else {
           proxy.sessions.put(held.key(), new Session((int) held.backend(), now, null));
           tally.applied(1);

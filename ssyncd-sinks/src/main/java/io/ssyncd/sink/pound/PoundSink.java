@@ -258,6 +258,9 @@ public final class PoundSink implements SessionSink {
     ScopeReport.Tally tally = new ScopeReport.Tally(scope);
     BiPredicate<HttpSession, HttpSession> yields =
         farm == null ? (local, replicated) -> false : provisional.forWrite(pound, farm);
+    if (order.isStandbySync()) {
+      yields = yields.or(this::keepAndReportIfMoved);
+    }
     if (order.dryRun()) {
       planWrite(order, null, farm, description, yields, tally, before);
     } else {
@@ -303,6 +306,14 @@ public final class PoundSink implements SessionSink {
       link.written(pound.peer().process());
     }
     return List.of(tally.report());
+  }
+
+  /** Returns false, because a session that is not provisional never yields to an older one. */
+  private boolean keepAndReportIfMoved(HttpSession local, HttpSession replicated) {
+    if (local.backend() != replicated.backend() && PoundWritePlan.isUpToDate(local, replicated)) {
+      link.onNewerSessionKept(local.key());
+    }
+    return false;
   }
 
   /**

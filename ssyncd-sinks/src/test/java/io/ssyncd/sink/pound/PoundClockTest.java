@@ -299,6 +299,25 @@ class PoundClockTest extends PoundFixture {
   }
 
   @Test
+  void standbyForwardsAThrottledUseThatIsNewerThanAReplicatedMove() throws Exception {
+    ScriptedPound pound = closeAfterTest(new ScriptedPound(directory));
+    PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();
+    pound.add(session(0, 0, 0, "a", 0));
+    awaitWithTimeout().until(() -> table.size() == 1);
+    forwardSessionsToTable(endpoint);
+    advanceTime(2);
+    HttpSession throttled = session(0, 0, 0, "a", 0);
+    pound.add(throttled);
+    endpoint.link().connection().dump(/* prove= */ true);
+    assertThat(lastAccessMs("a")).isLessThan(throttled.lastAccessMs());
+
+    commit(endpoint, session(0, 0, 1, "a", 1));
+    endpoint.sink().write(WriteOrder.ofStandbySync(table, Set.of(), () -> true));
+
+    assertThat(table.asMap().values()).containsExactly(throttled);
+  }
+
+  @Test
   void standbyRewritesItsOwnSessionThatIsCommittedAfterForwardClockStep() throws Exception {
     PoundSimulator pound = startPound();
     PoundEndpoint endpoint = startEndpointWithCorrectPeerClocks();

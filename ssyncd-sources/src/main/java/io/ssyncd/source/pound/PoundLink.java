@@ -250,6 +250,11 @@ public final class PoundLink implements AutoCloseable {
     return isUnwritten() || sent.isFull() || frames.isVerificationDumpDue();
   }
 
+  /** Reports that a write kept Pound's session, although the replicated one has another backend. */
+  public void onNewerSessionKept(HttpKey key) {
+    listener.onNewerSessionKept(key);
+  }
+
   /** Sets the single listener for link events, replacing any previous listener. */
   void setListener(PoundLinkListener newListener) {
     listener = newListener;

@@ -5,9 +5,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Receives the events of a connection to Pound. All methods except {@link #onDumpComplete} run on
- * the socket reader thread. They must not block, because Pound's HTTP traffic stalls while the
- * socket is not read.
+ * Receives the events of a connection to Pound. Unless they say otherwise, the methods run on the
+ * socket reader thread. They must not block, because Pound's HTTP traffic stalls while the socket
+ * is not read.
  */
 interface PoundLinkListener {
   PoundLinkListener NONE = new PoundLinkListener() {};
@@ -34,4 +34,7 @@ interface PoundLinkListener {
    *     has; they were removed from the {@link Mirror}
    */
   default void onDumpComplete(Dump dump, List<Mirrored> sessionsMissingFromDump) {}
+
+  /** Called on the writing thread; see {@link PoundLink#onNewerSessionKept}. */
+  default void onNewerSessionKept(HttpKey key) {}
 }

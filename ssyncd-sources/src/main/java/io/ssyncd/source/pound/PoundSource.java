@@ -560,6 +560,16 @@ public final class PoundSource implements SessionSource {
   /** Handles the connection and session events from Pound. */
   private final class PoundEventListener implements PoundLinkListener {
     @Override
+    public void onNewerSessionKept(HttpKey key) {
+      synchronized (lock) {
+        Mirrored session = link.mirror().find(key);
+        if (standby != null && session != null) {
+          standby.submitThrottledUse(session);
+        }
+      }
+    }
+
+    @Override
     public void onConnected(PeerProcess process) {
       boolean unused = verifyCanPublishSessionsFrom(process);
       runOnWorker(PoundSource.this::refreshSessionKeySchemeOnStandby);

@@ -84,6 +84,19 @@ final class StandbyPoundSessionCollector {
     }
   }
 
+  /** Submits the session's last use, if it was throttled. */
+  void submitThrottledUse(Mirrored mirrored) {
+    HttpSession before = mirrored.lastSubmittedVersion();
+    if (before != null
+        && before.backend() == mirrored.session().backend()
+        && before.lastAccessMs() < mirrored.session().lastAccessMs()) {
+      keyScheme
+          .toReplicatedSession(link.timestampConverter().undoExpiryByClockStep(mirrored.session()))
+          .ifPresent(intake::offer);
+      mirrored.setLastSubmittedVersion(mirrored.session());
+    }
+  }
+
   /**
    * Records that Pound deleted a session, and whether the session had expired. Pound deletes an
    * unexpired session when the backend fails or an operator removes the session.
