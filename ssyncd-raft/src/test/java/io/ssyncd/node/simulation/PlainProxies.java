@@ -30,6 +30,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -180,6 +181,7 @@ final class PlainProxies implements ProxyKind {
   private static final class PlainEndpoint implements Endpoint, SessionSource, SessionSink {
     private final PlainProxy proxy;
     private final SimulatedRuntime daemon;
+    private final Set<HttpKey> ingested = new HashSet<>();
     private @Nullable Intake leading;
     private @Nullable StandbyIntake standby;
     private long knownStartNanos;
@@ -215,6 +217,7 @@ final class PlainProxies implements ProxyKind {
               ? !judge(key, session, table).isLeftover()
               : local.usedMs() - held.usedMs() > (local.sameTarget(held) ? REFRESH_MS : 0);
       if (isNews && leading != null) {
+        ingested.add(key);
         leading.offer(new Mutation.Put(local));
       } else if (isNews && local.usedMs() >= sinceMs) {
         standby.offer(local);
@@ -233,6 +236,11 @@ final class PlainProxies implements ProxyKind {
           session.usedNanos == null
               ? Staleness.Use.RESTORED
               : Staleness.Use.at(toMs(session.usedNanos) + TOLERANCE_MS));
+    }
+
+    /** A session that is on its way into the log can be older than another client's purge. */
+    private boolean mayErase(HttpKey key, Staleness verdict) {
+      return verdict == Staleness.MAYBE_PURGED ? !ingested.contains(key) : verdict.isLeftover();
     }
 
     /** Returns whether the proxy chose the server before it had received the replicated records. */
@@ -274,6 +282,7 @@ final class PlainProxies implements ProxyKind {
 
     @Override
     public void stop() {
+      ingested.clear();
       leading = null;
       standby = null;
     }
@@ -321,7 +330,7 @@ final class PlainProxies implements ProxyKind {
               each ->
                   table.get(each.getKey()) == null
                       && !table.isLastKnown()
-                      && judge(each.getKey(), each.getValue(), table).isLeftover());
+                      && mayErase(each.getKey(), judge(each.getKey(), each.getValue(), table)));
       proxy.restoredNanos = proxy.restoredNanos == null ? now : proxy.restoredNanos;
       knownStartNanos = proxy.startedNanos;
       return List.of(tally.report());
