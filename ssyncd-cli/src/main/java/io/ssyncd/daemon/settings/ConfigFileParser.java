@@ -142,11 +142,11 @@ public final class ConfigFileParser {
     }
     if (message.contains("got ':'") || message.contains("token: ':'")) {
       return "unexpected colon; put an address or any other value with a colon in straight double"
-                 + " quotes (\"), not curly or single quotes";
+          + " quotes (\"), not curly or single quotes";
     }
     if (message.contains("';'")) {
       return "unexpected semicolon; separate settings with line breaks or commas, and start"
-                 + " comments with #";
+          + " comments with #";
     }
     return message
         .replace(
