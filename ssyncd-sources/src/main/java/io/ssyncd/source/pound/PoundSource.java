@@ -361,6 +361,13 @@ public final class PoundSource implements SessionSource {
           session.setLastSubmittedVersion(null);
         } else {
           publishIfNewerThanReplicated(session, known, leftover && session.session().equals(found));
+          // The reader updates the mirror before it takes the lock. It would throttle a use of this
+          // moment against the version that the cluster has deleted.
+          Mirrored latest = leftover ? link.mirror().find(key) : null;
+          if (latest != null
+              && latest.session().lastAccessMs() > session.session().lastAccessMs()) {
+            publishIfNewerThanReplicated(latest, null, /* deletedByCluster= */ false);
+          }
         }
       }
     }
