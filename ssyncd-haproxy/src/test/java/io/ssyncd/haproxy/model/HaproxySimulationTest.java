@@ -70,6 +70,15 @@ class HaproxySimulationTest {
         .hasSize(1);
   }
 
+  /** In this history, a new leader's older ban and a forwarded later use share a batch. */
+  @Test
+  @Tag("haproxy")
+  void balancersAgreeOnABanAfterAPartition() {
+    History.Result result =
+        History.run(19, new HaproxyProxies(/* activeActive= */ false), /* withTrace= */ false);
+    assertThat(result.failure()).isNull();
+  }
+
   /** In this history, a follower proposes a new client while the leader converts the entries. */
   @Test
   @Tag("haproxy")

@@ -4,6 +4,7 @@ import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.List;
@@ -113,7 +114,15 @@ public final class ForwardedRecordMerger {
   private CompletableFuture<Boolean> commitAgainIfReplaced(List<SessionRecord> records) {
     return ingest
         .afterNextBatch()
-        .thenCompose(unused -> commit(Lists.filter(filterMoves(records), this::shouldMerge)));
+        .thenCompose(unused -> commit(Lists.filter(records, this::wasReplaced)));
+  }
+
+  /** An opaque record can also differ in data besides its backend, such as a ban. */
+  private boolean wasReplaced(SessionRecord record) {
+    SessionRecord held = findReplicatedVersion(record);
+    return held != null
+        && record.usedMs() > held.usedMs()
+        && (record instanceof OpaqueRecord || !record.sameTarget(held));
   }
 
   private CompletableFuture<Boolean> commit(List<SessionRecord> records) {
