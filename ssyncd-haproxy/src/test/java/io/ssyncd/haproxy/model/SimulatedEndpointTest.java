@@ -37,11 +37,14 @@ import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Runs the real endpoint against the model of HAProxy, on virtual time. */
+@Tag("haproxy")
+@Tag("short")
 class SimulatedEndpointTest {
   private static final long SEED = Long.getLong("ssyncd.seed", 1);
   private static final Duration EXPIRE = Duration.ofMinutes(3);

@@ -22,6 +22,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -29,6 +30,8 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** Tests how one server stores, receives and repairs snapshots. The test plays the leader. */
 @Execution(ExecutionMode.CONCURRENT)
+@Tag("raft")
+@Tag("short")
 class CrashSafeSnapshotStoreTest {
   private static final Duration NEVER = Duration.ofMinutes(10);
 
