@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs {@code ./run-tests} and {@code scripts/changed-areas} in a small repository with the areas
+ * Runs {@code ./run-tests} and the scripts that its steps call in a small repository with the areas
  * a, b and c. Maven and the linters are stubs there.
  */
 @Tag("build")
@@ -36,8 +36,8 @@ class RunTestsTest {
     Files.writeString(Files.createDirectory(checkout.resolve("bin")).resolve("mvn"), MAVEN);
     shell(
         """
-        env -C "$1" cp --parents run-tests scripts/{build-and-test,changed-areas,test-areas.sh} \
-          build/expected-skips.txt \
+        env -C "$1" cp --parents run-tests scripts/{build-and-test,build-release,changed-areas} \
+          scripts/test-areas.sh build/expected-skips.txt \
           ssyncd-testkit/src/main/java/io/ssyncd/testkit/report/TestSummary.java "$PWD"
         chmod +x bin/mvn
         for stub in bin/ansible-lint scripts/{check-shell,install-packages}; do ln -s /bin/true $stub; done
@@ -192,6 +192,26 @@ class RunTestsTest {
     assertThat(shell("commit b.1; git rev-parse HEAD >.git/shallow; scripts/changed-areas 2>&1"))
         .contains("every area counts as changed")
         .doesNotContain("fatal");
+  }
+
+  @Test
+  void concurrentRequestsForAReleaseShareOneBuild() throws IOException {
+    String commands =
+        """
+        mkfifo started finish errors
+        echo "echo >>'$PWD/builds'; echo >'$PWD/started'; read -r <'$PWD/finish'" >bin/mvn
+        scripts/build-release HEAD >first 2>/dev/null &
+        read -r <started
+        scripts/build-release HEAD >second 2>errors &
+        head -n 1 errors
+        echo >finish
+        wait
+        cmp first second
+        echo "Builds: $(wc -l <builds)"
+        """;
+
+    assertThat(shell(commands).lines())
+        .containsExactly("build-release: waiting for another build of HEAD", "Builds: 1");
   }
 
   /** A zombie counts as exited, because a container's init may never reap it. */
