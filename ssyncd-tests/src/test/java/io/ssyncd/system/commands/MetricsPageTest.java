@@ -102,6 +102,8 @@ class MetricsPageTest {
   }
 
   @Test
+  @Tag("commands")
+  @Tag("short")
   void alertRulesPassPromtoolCheckAndTests() {
     assumeTrue(ExternalCommand.findExecutable("promtool").isPresent(), "there is a promtool");
     Path rules = TOP.resolve("deploy/prometheus");
