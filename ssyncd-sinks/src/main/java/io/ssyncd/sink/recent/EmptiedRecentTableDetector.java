@@ -103,10 +103,6 @@ final class EmptiedRecentTableDetector {
                     + " again.",
                 table.name());
             found.add(Scope.table(table.name()));
-            if (table.isTruth()) {
-              // A leader would otherwise treat the cached rows as deleted on purpose.
-              table.cleared();
-            }
           }
         } finally {
           table.lock().unlock();

@@ -16,6 +16,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.sink.ScopeFailures;
 import io.ssyncd.sink.ScopeWarnings;
+import io.ssyncd.source.recent.KernelTable;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
@@ -147,6 +148,8 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public Set<Scope> emptied() {
+    // Only a follower or a leader without the VIP polls, and neither may replicate a deletion.
+    tables.known().forEach(KernelTable::enterStandby);
     return emptied.findNewlyEmptiedTablesIfDue();
   }
 

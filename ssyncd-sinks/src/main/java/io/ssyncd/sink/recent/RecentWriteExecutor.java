@@ -290,7 +290,7 @@ final class RecentWriteExecutor {
 
   /**
    * Returns whether rows that disappear from this xt_recent table must also be deleted from the
-   * replicated state. That is true only on the leader.
+   * replicated state. That is true only on a leader that holds the VIP.
    *
    * <p>If the kernel has re-created the table, this method first discards ssyncd's cache of the
    * table's rows, because the cache describes the old table. A dry run leaves the cache unchanged.

@@ -153,6 +153,21 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     assertThat(kernel.rows("T")).containsOnlyKeys(v4(1));
   }
 
+  /** A forwarded entry or a packet can hide the flush from the next poll. */
+  @Test
+  void leaderWithoutTheVipRestoresAFlushedTableWithAnyWrite() throws Exception {
+    replicateEntry("T", v4(1), 1000);
+    write(() -> true);
+    assertThat(sink.emptied()).isEmpty();
+    kernel.rows("T").clear();
+    kernel.simulatePacket("T", v4(3), 0);
+    replicateEntry("T", v4(2), 1000);
+
+    write(() -> true);
+
+    assertThat(kernel.rows("T")).containsOnlyKeys(v4(1), v4(2), v4(3));
+  }
+
   @Test
   void reportsALeadersRecreatedTableEvenIfThePollerSawItFirst() throws Exception {
     replicateEntry("T", v4(1), 1000);

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
@@ -17,9 +18,9 @@ import org.jspecify.annotations.Nullable;
  * Caches the rows of one xt_recent table as ssyncd last read or wrote them. Only rows that differ
  * from the cache count as changes. This keeps ssyncd's own writes from being replicated again.
  *
- * <p>All methods except {@link #name}, {@link #lock}, {@link #isRestored} and {@link #lastUse}
- * require the lock. A writer holds the lock from its first read of the table until it has verified
- * the write. The poller skips a locked table.
+ * <p>All methods except {@link #name}, {@link #lock}, {@link #isRestored}, {@link #lastUse} and
+ * {@link #enterStandby} require the lock. A writer holds the lock from its first read of the table
+ * until it has verified the write. The poller skips a locked table.
  *
  * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
@@ -46,6 +47,9 @@ public final class KernelTable {
 
   /** The {@link #generation} at the time when {@link #leaderFence} was set. */
   private long leaderGeneration;
+
+  /** Whether this member has been a standby since the last scan for deletions. */
+  private final AtomicBoolean standby = new AtomicBoolean();
 
   private final AtomicLong recreations = new AtomicLong();
 
@@ -155,11 +159,30 @@ public final class KernelTable {
   /**
    * Returns whether the kernel table is the source of truth, so that rows deleted from it are also
    * deleted from the replicated state. The table has this role from the time this member writes it
-   * as leader, until the member loses leadership or the kernel destroys the table.
+   * as leader, until the member loses leadership or the kernel destroys the table. {@link
+   * #enterStandby} suspends the role.
    */
   public boolean isTruth() {
+    return !standby.get() && wasRestoredByLeader();
+  }
+
+  /** Returns whether this member leads, and has written this kernel table in its term. */
+  boolean wasRestoredByLeader() {
     WriteOrder.Fence now = leaderFence;
     return now != null && now.holds() && !wasRemovedFromKernelSinceOpened();
+  }
+
+  /**
+   * Records that this member is a follower, or a leader without the VIP. Rows that disappear from
+   * now on are restored instead of deleted on all members, until {@link #leaveStandby}.
+   */
+  public void enterStandby() {
+    standby.set(true);
+  }
+
+  /** Returns whether {@link #enterStandby} was called since the previous call. */
+  boolean leaveStandby() {
+    return standby.getAndSet(false);
   }
 
   /**

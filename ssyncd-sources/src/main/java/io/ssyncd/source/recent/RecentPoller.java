@@ -357,6 +357,8 @@ final class RecentPoller implements Runnable {
     } catch (IOException e) {
       health.warn(KernelWarning.JIFFIES_CLOCK.code(), "", e.toString());
       return false;
+    } finally {
+      writeBackWanted |= changes.needsRestore();
     }
   }
 

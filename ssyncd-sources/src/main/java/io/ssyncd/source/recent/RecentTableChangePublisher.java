@@ -26,6 +26,7 @@ final class RecentTableChangePublisher {
   private final Reporter reporter;
   private @Nullable JiffiesMoment moment;
   private int newClients;
+  private boolean foundLostRow;
 
   RecentTableChangePublisher(
       KernelTable table, RecentTableScan scan, JiffiesClock clock, Reporter reporter) {
@@ -62,6 +63,33 @@ final class RecentTableChangePublisher {
     return newClients;
   }
 
+  /** Returns whether the table lost a replicated entry while this leader did not hold the VIP. */
+  boolean needsRestore() {
+    return foundLostRow;
+  }
+
+  /**
+   * Returns the cached rows that the scan has missed. Rows that disappeared on a standby are only
+   * dropped from the cache, because their entries must stay on the other members.
+   */
+  private List<CachedRecentRow> findDeletedRows() {
+    if (!scan.wereAllRowsParsed()) {
+      return List.of();
+    }
+    List<CachedRecentRow> missing = scan.cachedRowsMissingFromScan();
+    if (!table.leaveStandby()) {
+      return missing;
+    }
+    boolean restored = table.wasRestoredByLeader();
+    for (CachedRecentRow gone : missing) {
+      RecentAddress address = gone.row.address();
+      table.rows.remove(address);
+      foundLostRow |=
+          restored && reporter.table().get(new RecentKey(table.name(), address.toBytes())) != null;
+    }
+    return List.of();
+  }
+
   /**
    * Submits for replication each row that is newer in the kernel than in the replicated state.
    *
@@ -75,8 +103,7 @@ final class RecentTableChangePublisher {
   boolean publishDifferencesFromReplicatedState(boolean isFirstScan)
       throws IOException, InterruptedException {
     boolean changed = false;
-    List<CachedRecentRow> absent =
-        scan.wereAllRowsParsed() ? scan.cachedRowsMissingFromScan() : List.of();
+    List<CachedRecentRow> absent = findDeletedRows();
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       boolean same = known != null && known.row.equals(row);
@@ -132,9 +159,7 @@ final class RecentTableChangePublisher {
    * @throws IOException if timestamps cannot be converted; the next scan finds the changes again
    */
   boolean publishChangesSinceLastScan() throws IOException, InterruptedException {
-    List<CachedRecentRow> absent =
-        scan.wereAllRowsParsed() ? scan.cachedRowsMissingFromScan() : List.of();
-    boolean changed = publishRowDeletions(absent);
+    boolean changed = publishRowDeletions(findDeletedRows());
     for (RecentRow row : scan.changedRows()) {
       CachedRecentRow known = table.rows.get(row.address());
       if (known != null && known.row.equals(row)) {
@@ -161,7 +186,7 @@ final class RecentTableChangePublisher {
     List<CachedRecentRow> missing = scan.cachedRowsMissingFromScan();
     // The sink recognizes a flushed table by the cached rows that an empty table lacks.
     boolean flushed = missing.size() == table.rows.size() && scan.changedRows().isEmpty();
-    if (scan.wereAllRowsParsed() && !table.isTruth() && !flushed) {
+    if (scan.wereAllRowsParsed() && !table.wasRestoredByLeader() && !flushed) {
       missing.forEach(gone -> table.rows.remove(gone.row.address()));
     }
     boolean changed = false;

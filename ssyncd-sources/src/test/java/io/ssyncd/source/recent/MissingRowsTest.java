@@ -131,6 +131,23 @@ class MissingRowsTest extends RecentSourceFixture {
   }
 
   @Test
+  void leaderRestoresRowsThatDisappearedBeforeTheVipArrived() {
+    startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
+    KernelTable table = tables.table("T");
+    table.truthFor(() -> true);
+    source.stop();
+    table.enterStandby();
+    files.set("T", ParsedRecentRows.formatRow(B, 0, then));
+
+    source.start(intake);
+
+    await().until(() -> intake.restoreRequestCount() == 1);
+    files.set("T");
+    await().until(() -> replicatedEntry(B) == null);
+    assertThat(intake.acceptedMutations()).containsExactly(new Mutation.Delete(key(B)));
+  }
+
+  @Test
   void staleKernelRowDoesNotRecreateEntryDeletedByTheCluster() {
     intake.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(new RecentEntry(key(A), 0, System.currentTimeMillis())));
