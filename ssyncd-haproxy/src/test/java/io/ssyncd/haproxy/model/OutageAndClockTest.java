@@ -154,6 +154,76 @@ class OutageAndClockTest {
     }
   }
 
+  /** Steps all clocks, and returns the clients once the conversion has stalled halfway. */
+  private List<String> startStalledConversion(boolean activeActive, int seconds) {
+    boot(activeActive);
+    List<String> clients = IntStream.range(0, 900).mapToObj(number -> "old" + number).toList();
+    clients.forEach(client -> visit(site.leader(), client));
+    runSeconds(2);
+    List<SessionRecord> before = List.copyOf(site.committed().records(HaproxyProxies.TABLE));
+    site.setLogStallsAfterFullBatch(true);
+    ALL.forEach(host -> site.stepClock(host, Duration.ofSeconds(seconds)));
+    runSeconds(15);
+    assertThat(before)
+        .filteredOn(record -> record.equals(site.committed().get(record.key())))
+        .as("the unconverted entries")
+        .hasSizeBetween(1, 800);
+    return clients;
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 3600", "false, -3600", "true, 3600", "true, -3600"})
+  void longConversionRevertsNoChangeOfAStandby(boolean activeActive, int seconds) {
+    List<String> clients = startStalledConversion(activeActive, seconds);
+    int standby = (site.leader() + 1) % ALL.size();
+    site.setStrayVip(standby, true);
+
+    for (String client : clients) {
+      proxies.haproxy(standby).command("set table shop key " + client + " data.gpt0 1");
+      site.runFor(Duration.ofMillis(50));
+    }
+    assertAllProxiesHaveTheClients();
+    site.setLogStallsAfterFullBatch(false);
+    runSeconds(20);
+
+    assertAllProxiesHaveTheClients();
+    for (int host : ALL) {
+      assertThat(clients).filteredOn(client -> proxies.haproxy(host).tagOf(client) != 1).isEmpty();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "false, 3600, true", "false, -3600, true", "true, 3600, true", "true, -3600, true",
+    "false, 3600, false", "false, -3600, false", "true, 3600, false", "true, -3600, false",
+  })
+  void crashesDuringAConversionLoseNoEntry(boolean activeActive, int seconds, boolean leaderDies) {
+    startStalledConversion(activeActive, seconds);
+    int leader = site.leader();
+
+    if (leaderDies) {
+      site.killDaemon(leader);
+    }
+    // An HAProxy that still had the entries would replicate them again.
+    for (int host : ALL) {
+      proxies.haproxy(host).kill();
+      proxies.haproxy(host).start();
+    }
+    runSeconds(leaderDies ? 0 : 2);
+    site.setLogStallsAfterFullBatch(false);
+    runSeconds(20);
+    if (leaderDies) {
+      site.startDaemon(leader);
+      runSeconds(20);
+    }
+
+    assertAllProxiesHaveTheClients();
+    long oldestMs = lastUseOfOldestRecordMs();
+    assertThat(site.committed().records(HaproxyProxies.TABLE))
+        .hasSameSizeAs(expected.keySet())
+        .allMatch(record -> record.usedMs() - oldestMs < 60_000);
+  }
+
   @ParameterizedTest
   @CsvSource({"false, 60", "false, -60", "true, 60", "true, -60"})
   void entriesFollowAStepOfAllClocksWhileAllDaemonsAreDown(boolean activeActive, int minutes) {

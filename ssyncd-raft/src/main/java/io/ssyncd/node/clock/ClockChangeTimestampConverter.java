@@ -39,6 +39,7 @@ public final class ClockChangeTimestampConverter {
   private final NodeLoop loop;
   private @Nullable CompletableFuture<Void> currentRun;
   private volatile long stickShiftMs;
+  private volatile boolean resumesSetBack;
 
   /**
    * @param table the replicated state, with timestamps not converted to this host's clock
@@ -72,6 +73,21 @@ public final class ClockChangeTimestampConverter {
   }
 
   /**
+   * Returns whether this term must finish an earlier leader's conversion before it writes the stick
+   * entries to its proxy, because the converted entries look expired until then.
+   */
+  public boolean mustPrecedeRestore() {
+    return currentRun == null
+        ? clock.stickTables.hasInterruptedSetBack()
+        : resumesSetBack && !currentRun.isDone();
+  }
+
+  /** Returns whether the running conversion moves the stick entries back by a clock step. */
+  public boolean isSettingBackByAStep() {
+    return stickShiftMs >= HostClock.LEAST_JUMP.toMillis();
+  }
+
+  /**
    * Makes this host's clock the reference for the timestamps, and converts them if it differs.
    *
    * @return a future that is already complete if the clocks agree. Otherwise it completes on the
@@ -81,7 +97,8 @@ public final class ClockChangeTimestampConverter {
     if (currentRun != null && !currentRun.isDone()) {
       return currentRun;
     }
-    stickShiftMs = currentRun == null ? clock.stickTables.beginTerm() : 0;
+    resumesSetBack = mustPrecedeRestore();
+    stickShiftMs = currentRun == null ? clock.stickTables.beginTerm(table.epoch()) : 0;
     CompletableFuture<Void> done = new CompletableFuture<>();
     currentRun = done;
     long ahead = clock.aheadMs;
@@ -91,6 +108,7 @@ public final class ClockChangeTimestampConverter {
       long shiftMs = scope.kind().ignoresClockSteps() ? stickShiftMs : ahead;
       // Overrides never expire, and a converted copy could overwrite a member's newer proposal.
       if (shiftMs != 0 && !scope.kind().isProxy() && !scope.kind().isOverride()) {
+        // For a stick entry, refresh replaces this copy with one of the latest version.
         table.records(scope).forEach(record -> records.add(record.later(-shiftMs)));
       }
     }
@@ -120,9 +138,13 @@ public final class ClockChangeTimestampConverter {
     if (held == null || isInBatch.test(held.key())) {
       return Optional.empty();
     }
-    // An entry in the future precedes a start with a slow clock, and has the right time.
     long leadMs =
         held.usedMs() - runtime.hostClock().unsteppedMillis() - clock.stickTables.aheadMs();
+    if (resumesSetBack && leadMs + stickShiftMs <= 0) {
+      // The earlier leader may have converted this entry. If not, it only expires late.
+      return Optional.empty();
+    }
+    // An entry in the future precedes a start with a slow clock, and has the right time.
     boolean inFuture = leadMs >= HostClock.LEAST_JUMP.toMillis();
     return Optional.of(held.later(inFuture ? Math.min(0, -leadMs - stickShiftMs) : -stickShiftMs));
   }

@@ -1,6 +1,7 @@
 package io.ssyncd.node.clock;
 
 import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.Entry;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.GracePeriod;
@@ -9,6 +10,7 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
@@ -57,7 +59,21 @@ public final class StickTableClock {
   /** The last epoch whose entries are known to use this copy of the clock. */
   private volatile long settledEpoch;
 
-  private final GracePeriod conversionAwaited = new GracePeriod(Duration.ofSeconds(30));
+  private long observedEpoch;
+
+  /** Bounds the wait for a conversion in one epoch, in case the prediction is wrong. */
+  private final GracePeriod conversionAwaited = new GracePeriod(Duration.ofMinutes(5));
+
+  /**
+   * A leader converts only once it holds the VIP, and a balancer that serves meanwhile must be able
+   * to forward. The leader gives up first, so that it converts only while the followers wait.
+   */
+  private final GracePeriod leaderAwaitsVip = new GracePeriod(Duration.ofSeconds(30));
+
+  private final GracePeriod selfAwaitsVip = new GracePeriod(Duration.ofSeconds(25));
+
+  /** Whether a conversion by a step has committed entries, and this copy has not followed it. */
+  private volatile boolean partlyConverted;
 
   /** The last leader seen, or empty if that leader may still convert the entries. */
   private String leader = "";
@@ -172,7 +188,11 @@ public final class StickTableClock {
       }
       String name = each.member().name();
       boolean usesWallClock = Math.abs(behindMs) < JUMP_MS;
-      boolean leads = each.member().role() == Role.LEADER && status.state() == NodeState.INGESTING;
+      // A leader that loses the VIP still finishes its conversion.
+      boolean leads =
+          each.member().role() == Role.LEADER
+              && (status.state() == NodeState.INGESTING
+                  || (partlyConverted && status.state() == NodeState.VERIFIED));
       leaderWallBehindMs = leads ? Math.max(0, behindMs) : leaderWallBehindMs;
       if (!name.equals(self) && (leads || (starting && published != null))) {
         long measuredMs = host.steppedMillis() + wall.ahead().toMillis() + behindMs;
@@ -202,24 +222,74 @@ public final class StickTableClock {
   /**
    * Predicts the leader's {@link #beginTerm}. Call after an update, with the epoch from before it.
    */
-  public synchronized void onEpochObserved(long epoch) {
+  public synchronized void onEpochObserved(long epoch, String self) {
     long ms = aheadMs - host.steppedMillis();
     int differing = 0;
-    ClockOffset leaderWall = null;
+    MemberInfo leading = null;
     for (MemberInfo each : members) {
       ClockOffset wall = each.member().clock();
       differing += wall != null && Math.abs(wall.ahead().toMillis() - ms) >= JUMP_MS ? 1 : 0;
-      leaderWall = each.member().role() == Role.LEADER ? wall : leaderWall;
+      leading = each.member().role() == Role.LEADER ? each : leading;
     }
-    mayBeOutvoted = differing > 1;
+    mayBeOutvoted = differing > (hasOlderMember() ? 0 : 1);
+    partlyConverted &= mayBeOutvoted;
+    if (epoch != observedEpoch) {
+      observedEpoch = epoch;
+      List.of(conversionAwaited, leaderAwaitsVip, selfAwaitsVip).forEach(GracePeriod::reset);
+    }
+    ClockOffset leaderWall = leading == null ? null : leading.member().clock();
     boolean awaited =
         mayBeOutvoted
             && epoch != settledEpoch
-            && (leaderWall == null
-                || countNear(leaderWall.ahead().toMillis()) > Math.max(countNear(ms), 1));
-    if (conversionAwaited.update(awaited, host.steadyMillis() * 1_000_000) || !awaited) {
+            && (leaderWall == null || prevails(leaderWall.ahead().toMillis(), ms));
+    boolean idle = awaited && (leading == null || !mayBeConverting(leading));
+    boolean selfLeads = leading != null && leading.member().name().equals(self);
+    long nowNanos = host.steadyMillis() * 1_000_000;
+    boolean waitedTooLong = conversionAwaited.update(awaited, nowNanos);
+    waitedTooLong |= leaderAwaitsVip.update(idle, nowNanos);
+    waitedTooLong |= selfAwaitsVip.update(idle && selfLeads, nowNanos);
+    if (!awaited || waitedTooLong) {
       settledEpoch = epoch;
     }
+  }
+
+  /** Returns whether a new leader with this wall clock converts the entries by a step. */
+  private boolean prevails(long leaderWallMs, long entriesMs) {
+    return hasOlderMember()
+        ? Math.abs(leaderWallMs - entriesMs) >= JUMP_MS
+        : countNear(leaderWallMs) > Math.max(countNear(entriesMs), 1);
+  }
+
+  /** An older leader does not publish the end of its conversion, so its state proves nothing. */
+  private static boolean mayBeConverting(MemberInfo leader) {
+    MemberStatusMessage status = leader.statusMessage();
+    return status != null
+        && status.stickClockAheadMs() != null
+        && (status.state() == NodeState.WRITING || status.state() == NodeState.INGESTING);
+  }
+
+  /** Detects the first batch of a conversion. Call on the applying thread for each log entry. */
+  public void onEntryApplied(@Nullable Entry entry, TableView state) {
+    if (awaitsConversion(KIND, state)
+        && entry instanceof Entry.Batch batch
+        && Lists.any(batch.mutations(), StickTableClock::putsStickEntry)) {
+      synchronized (this) {
+        // A starting member replays ordinary batches.
+        partlyConverted = known;
+      }
+    }
+  }
+
+  private static boolean putsStickEntry(Mutation mutation) {
+    return mutation instanceof Mutation.Put put && put.session().key().kind() == KIND;
+  }
+
+  /**
+   * Returns whether an earlier leader may have set some entries back, but not this clock. Those
+   * entries look older than they are, or expired, until a conversion has finished.
+   */
+  synchronized boolean hasInterruptedSetBack() {
+    return partlyConverted && aheadOfWallMs() >= JUMP_MS;
   }
 
   /**
@@ -234,13 +304,16 @@ public final class StickTableClock {
    * Returns how far a new leader must set this clock and all entries back. It changes to its wall
    * clock if that is close, if more members agree with it, or if an older release expects that.
    */
-  synchronized long beginTerm() {
+  synchronized long beginTerm(long epoch) {
     known = true;
     wallClocksDiffer.reset();
     long ms = aheadOfWallMs();
     // One wall clock does not outvote the entries' clock, unless the cluster has no other member.
     int votesToKeep = Math.max(countNear(ms), members.size() == 1 ? 0 : 1);
-    boolean change = Math.abs(ms) < JUMP_MS || countNear(0) > votesToKeep || hasOlderMember();
+    // Once the members have stopped waiting in this epoch, a step needs a repeated promotion.
+    boolean followersWait = epoch != settledEpoch || converting || members.size() == 1;
+    boolean change =
+        Math.abs(ms) < JUMP_MS || (followersWait && countNear(0) > votesToKeep) || hasOlderMember();
     converting = false;
     holdProposalsIf(change && Math.abs(ms) >= JUMP_MS);
     return change && Math.abs(ms) > SLACK_MS ? ms : 0;
@@ -260,6 +333,7 @@ public final class StickTableClock {
 
   synchronized void setBack(long ms) {
     aheadMs -= ms;
+    partlyConverted = false;
     // The followers copy the clock only now.
     holdProposalsIf(converting);
     converting = false;

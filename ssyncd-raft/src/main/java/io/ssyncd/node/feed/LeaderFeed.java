@@ -82,7 +82,7 @@ public final class LeaderFeed {
 
   private boolean hasIngested;
 
-  /** Whether the kernel may have lost records unnoticed since the VIP left. */
+  /** Whether the proxy or the kernel may lack records that no sink or source will report. */
   private boolean writeWhenIngestResumes;
 
   private @Nullable Long lastRestartNanos;
@@ -223,6 +223,12 @@ public final class LeaderFeed {
         local.setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));
       }
     }
+    if (feed().kind().ignoresClockSteps()
+        && rebase.mustPrecedeRestore()
+        && (rebasingTimestamps || !ensureTimestampsUseLocalClock())) {
+      scheduleRetry();
+      return;
+    }
     phase = PromotionPhase.WRITING;
     CancellableTask<List<ScopeReport>> now =
         local
@@ -326,6 +332,8 @@ public final class LeaderFeed {
       hasIngested = true;
       if (writeWhenIngestResumes) {
         writeWhenIngestResumes = false;
+        // The empty list makes an incremental sink compare all records.
+        local.onRecordsChanged(List.of());
         onWriteRequested();
       }
     } else {
@@ -344,6 +352,8 @@ public final class LeaderFeed {
       return true;
     }
     rebasingTimestamps = true;
+    // A proxy that restarts meanwhile is refilled without the entries that look expired.
+    writeWhenIngestResumes |= feed().kind().ignoresClockSteps() && rebase.isSettingBackByAStep();
     var unused = converted.thenRun(() -> rebasingTimestamps = false).thenRun(onPhaseChange);
     return false;
   }
@@ -409,7 +419,7 @@ public final class LeaderFeed {
     if (feed().kind().isHeldByProcess() || !writeAttempted || phase != PromotionPhase.WRITTEN) {
       return;
     }
-    writeWhenIngestResumes = hasIngested;
+    writeWhenIngestResumes |= hasIngested;
     if (write == null && leaderTerm.holds() && !local.pollExternallyFlushedScopes().isEmpty()) {
       startRestoringRecords();
     }
@@ -431,8 +441,8 @@ public final class LeaderFeed {
     Duration pause = delayAfterRestart(runtime.nanoTime());
     if (feed().kind().isHeldByProcess()) {
       log.info(
-          "{}: The proxy process was restarted. Restoring the replicated sessions to the new"
-              + " process.",
+          "{}: The proxy was restarted, or may have expired sessions after a clock step. Restoring"
+              + " the replicated sessions.",
           feed());
     }
     CompletableFuture<Void> committed =

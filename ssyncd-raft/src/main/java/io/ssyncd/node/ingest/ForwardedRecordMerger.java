@@ -108,8 +108,8 @@ public final class ForwardedRecordMerger {
   }
 
   /**
-   * A new leader replicates its existing sessions. An older one with another backend can thus
-   * replace a merged record, in the same batch or in the next.
+   * A new leader replicates its existing sessions. An older one with another backend or other data
+   * can thus replace a merged record, in the same batch or in the next.
    */
   private CompletableFuture<Boolean> commitAgainIfReplaced(List<SessionRecord> records) {
     return ingest

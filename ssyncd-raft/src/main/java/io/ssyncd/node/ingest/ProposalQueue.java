@@ -116,6 +116,7 @@ public final class ProposalQueue implements TableListener {
     return requests.isEmpty() && keysToDeleteAgain.isEmpty();
   }
 
+  /** Returns whether an uncommitted proposal changes this record. Ignores new keys. */
   boolean isInFlight(SessionKey replicatedKey) {
     return derivedKeys.contains(replicatedKey);
   }

@@ -209,6 +209,11 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
   public void register(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
     context.table().onApplied(standbySync);
     context.table().onApplied(merge);
+    context
+        .table()
+        .onApplied(
+            (index, entry, outcome) ->
+                clockOffset.stickTables.onEntryApplied(entry, context.table()));
     context.table().onApplied(promotion.proposalQueue());
     handlers.put(MemberRequest.PROPOSE_RECORDS, proposals::answer);
     handlers.put(MemberRequest.CALL_ENDPOINT, endpointRequests::answer);
@@ -264,7 +269,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
         && hasStickEntries()) {
       compareAllRecordsAgain();
     }
-    clockOffset.stickTables.onEpochObserved(epoch);
+    clockOffset.stickTables.onEpochObserved(epoch, context.name());
     promotion.tick(now, cluster.mayHoldVip());
     if (hasStickEntries() && clockOffset.stickTables.takeUnsavedChange()) {
       context

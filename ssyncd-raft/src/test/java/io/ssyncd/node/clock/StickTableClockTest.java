@@ -1,22 +1,36 @@
 package io.ssyncd.node.clock;
 
+import static io.ssyncd.node.NodeState.FOLLOWER;
+import static io.ssyncd.node.NodeState.INGESTING;
+import static io.ssyncd.node.NodeState.VERIFIED;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.Entry;
+import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusCodec;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.session.Scope;
+import io.ssyncd.table.SessionTable;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** All offsets in this test are relative to the true time. */
@@ -27,6 +41,7 @@ class StickTableClockTest {
   private long ownErrorMs;
   private HostClock host;
   private StickTableClock clock;
+  private final SessionTable table = new SessionTable();
 
   private void startWithError(long errorMs) {
     ownErrorMs = errorMs;
@@ -36,8 +51,12 @@ class StickTableClockTest {
 
   /** A member that publishes null runs 1.2.0. */
   private MemberInfo member(String name, Role role, long errorMs, @Nullable Long published) {
-    byte[] state =
-        (role == Role.LEADER ? "INGESTING" : "FOLLOWER").getBytes(StandardCharsets.UTF_8);
+    return member(name, role == Role.LEADER ? INGESTING : FOLLOWER, errorMs, published);
+  }
+
+  private MemberInfo member(String name, NodeState phase, long errorMs, @Nullable Long published) {
+    Role role = phase == FOLLOWER ? Role.FOLLOWER : Role.LEADER;
+    byte[] state = phase.name().getBytes(StandardCharsets.UTF_8);
     ByteBuffer status = ByteBuffer.allocate(64);
     status.put((byte) 1).put((byte) 2).putShort((short) state.length).put(state);
     if (published != null) {
@@ -56,6 +75,7 @@ class StickTableClockTest {
     for (int i = 0; i < 4 * seconds; i++) {
       trueMs += 250;
       boolean unused = clock.update(members, "me");
+      clock.onEpochObserved(table.epoch(), "me");
     }
     return host.unsteppedMillis() + clock.aheadMs() - trueMs;
   }
@@ -73,7 +93,7 @@ class StickTableClockTest {
 
     assertThat(observe(10, member("a", Role.LEADER, 0, 0L))).isZero();
     assertThat(host.unsteppedMillis()).isEqualTo(trueMs);
-    assertThat(clock.beginTerm()).isZero();
+    assertThat(clock.beginTerm(1)).isZero();
     assertThat(clock.aheadOfWallMs()).isEqualTo(-stepMs);
   }
 
@@ -96,7 +116,7 @@ class StickTableClockTest {
     assertThat(observe(1, member("a", Role.FOLLOWER, 0, StickTableClock.UNKNOWN)))
         .isEqualTo(HOUR_MS);
     assertThat(observe(1, member("b", Role.FOLLOWER, 0, 0L))).isZero();
-    assertThat(clock.beginTerm()).isZero();
+    assertThat(clock.beginTerm(1)).isZero();
   }
 
   @Test
@@ -145,7 +165,77 @@ class StickTableClockTest {
     ownErrorMs = HOUR_MS;
 
     assertThat(observe(10, member("a", Role.LEADER, HOUR_MS, -HOUR_MS))).isZero();
-    assertThat(clock.beginTerm()).isEqualTo(-HOUR_MS);
+    assertThat(clock.beginTerm(1)).isEqualTo(-HOUR_MS);
+  }
+
+  private void beginEpoch() {
+    long index = table.appliedIndex() + 1;
+    byte[] open = EntryCodec.encode(new Entry.Open("a", new UUID(0, index)));
+    var unused = table.apply(index, open);
+  }
+
+  private boolean waits() {
+    return clock.awaitsConversion(StickTableClock.KIND, table);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"VERIFIED, 30", "WRITING, 300", "INGESTING, 300"})
+  void waitsForAConversionOnlyAsLongAsTheLeaderCanMakeProgress(NodeState leader, int seconds) {
+    startAndFollow();
+    ownErrorMs = HOUR_MS;
+
+    for (int epoch = 0; epoch < 2; epoch++) {
+      beginEpoch();
+      observe(seconds - 1, member("a", leader, HOUR_MS, -HOUR_MS));
+      assertThat(waits()).isTrue();
+    }
+    observe(2, member("a", leader, HOUR_MS, -HOUR_MS));
+    assertThat(waits()).isFalse();
+  }
+
+  @Test
+  void leaderConvertsByAStepOnlyWhileTheFollowersWait() {
+    startAndFollow();
+    beginEpoch();
+    MemberInfo follower = member("a", Role.FOLLOWER, 0, 0L);
+    observe(1, follower);
+    ownErrorMs = HOUR_MS;
+    observe(1, member("a", Role.FOLLOWER, HOUR_MS, -HOUR_MS));
+
+    assertThat(clock.beginTerm(table.epoch())).isZero();
+    assertThat(clock.differsFromMostWallClocks()).isFalse();
+    trueMs += 10_000;
+    assertThat(clock.differsFromMostWallClocks()).isTrue();
+    beginEpoch();
+    assertThat(clock.beginTerm(table.epoch())).isEqualTo(-HOUR_MS);
+  }
+
+  @Test
+  void waitsForTheConversionThatAnOlderMemberForces() {
+    startAndFollow();
+    MemberInfo older = member("b", Role.FOLLOWER, 0, null);
+    beginEpoch();
+
+    observe(5, member("a", Role.LEADER, HOUR_MS, -HOUR_MS), older);
+    assertThat(waits()).isTrue();
+    assertThat(observe(1, member("a", Role.LEADER, HOUR_MS, 0L), older)).isEqualTo(HOUR_MS);
+    assertThat(waits()).isFalse();
+  }
+
+  @Test
+  void copiesTheClockOfALeaderThatLostTheVipDuringItsConversion() {
+    startAndFollow();
+    ownErrorMs = -HOUR_MS;
+    beginEpoch();
+    observe(1, member("a", INGESTING, -HOUR_MS, HOUR_MS));
+    var key = new OpaqueKey(new Scope(StickTableClock.KIND, "shop"), Bytes.utf8("client"));
+    Mutation converted = new Mutation.Put(new OpaqueRecord(key, trueMs - HOUR_MS, Bytes.utf8("")));
+    clock.onEntryApplied(new Entry.Batch("a", table.epoch(), 1, List.of(converted)), table);
+    assertThat(clock.hasInterruptedSetBack()).isTrue();
+
+    assertThat(observe(5, member("a", VERIFIED, -HOUR_MS, 0L))).isEqualTo(-HOUR_MS);
+    assertThat(waits()).isFalse();
+    assertThat(clock.hasInterruptedSetBack()).isFalse();
   }
 
   @Test
@@ -155,6 +245,6 @@ class StickTableClockTest {
     assertThat(observe(1, member("a", Role.LEADER, 0, null))).isZero();
     assertThat(observe(10, member("a", Role.LEADER, -HOUR_MS, null))).isZero();
     assertThat(observe(1, member("b", Role.LEADER, 9000, null))).isEqualTo(9000);
-    assertThat(clock.beginTerm()).isEqualTo(-21_000);
+    assertThat(clock.beginTerm(1)).isEqualTo(-21_000);
   }
 }

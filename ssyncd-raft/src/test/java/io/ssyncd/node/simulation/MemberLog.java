@@ -465,7 +465,7 @@ final class MemberLog implements ReplicatedLog {
 
   @Override
   public int maxEntryBytes() {
-    return 160 * 1024;
+    return site.log.maxEntryBytes();
   }
 
   @Override
