@@ -91,8 +91,8 @@ public interface SessionSink {
    *   <li>A farm whose proxy has restarted is reported until its sessions are written again.
    * </ul>
    *
-   * <p>A follower, or a leader without the VIP, calls this method several times a second. The calls
-   * must use at most 1% of the calling thread's time.
+   * <p>A member calls this method several times a second while it is a follower, or lacks the VIP
+   * or a quorum. The calls must use at most 1% of the calling thread's time.
    */
   default Set<Scope> emptied() {
     return Set.of();

@@ -148,7 +148,7 @@ public final class RecentSink implements SessionSink, AutoCloseable {
 
   @Override
   public Set<Scope> emptied() {
-    // Only a follower or a leader without the VIP polls, and neither may replicate a deletion.
+    // A member polls only while it cannot replicate its changes.
     tables.known().forEach(KernelTable::enterStandby);
     return emptied.findNewlyEmptiedTablesIfDue();
   }

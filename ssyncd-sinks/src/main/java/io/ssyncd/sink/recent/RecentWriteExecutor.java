@@ -149,6 +149,11 @@ final class RecentWriteExecutor {
       throws IOException, InterruptedException, FencedException {
     ScopeReport.Tally tally = new ScopeReport.Tally(Scope.table(table.name()));
     boolean authoritative = checkWhetherToReplicateDeletions(table);
+    if (order.promotion()) {
+      // This host may serve clients already. If it does not, its next poll enters the standby
+      // again.
+      boolean unused = table.leaveStandby();
+    }
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
     List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
@@ -290,7 +295,7 @@ final class RecentWriteExecutor {
 
   /**
    * Returns whether rows that disappear from this xt_recent table must also be deleted from the
-   * replicated state. That is true only on a leader that holds the VIP.
+   * replicated state. See {@link KernelTable#isTruth}.
    *
    * <p>If the kernel has re-created the table, this method first discards ssyncd's cache of the
    * table's rows, because the cache describes the old table. A dry run leaves the cache unchanged.

@@ -3,6 +3,7 @@ package io.ssyncd.sink.recent;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.WriteOrder;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
@@ -166,6 +167,19 @@ class RecentRowDeletionTest extends RecentSinkFixture {
     write(() -> true);
 
     assertThat(kernel.rows("T")).containsOnlyKeys(v4(1), v4(2), v4(3));
+  }
+
+  @Test
+  void unbanAfterThePromotionOfTheVipHolderIsNotReverted() throws Exception {
+    replicateEntry("T", v4(1), 1000);
+    writeTableT();
+    assertThat(sink.emptied()).isEmpty();
+    sink.write(WriteOrder.ofPromotion(cluster.table(), () -> true));
+    kernel.rows("T").remove(v4(1));
+
+    write(() -> true);
+
+    assertThat(kernel.rows("T")).isEmpty();
   }
 
   @Test

@@ -48,7 +48,7 @@ public final class KernelTable {
   /** The {@link #generation} at the time when {@link #leaderFence} was set. */
   private long leaderGeneration;
 
-  /** Whether this member has been a standby since the last scan for deletions. */
+  /** Whether this member has been a standby since its last promotion or scan for deletions. */
   private final AtomicBoolean standby = new AtomicBoolean();
 
   private final AtomicLong recreations = new AtomicLong();
@@ -173,15 +173,16 @@ public final class KernelTable {
   }
 
   /**
-   * Records that this member is a follower, or a leader without the VIP. Rows that disappear from
-   * now on are restored instead of deleted on all members, until {@link #leaveStandby}.
+   * Records that this member does not replicate its changes, for example because it lacks the VIP.
+   * Rows that disappear before {@link #leaveStandby} are restored instead of deleted on all
+   * members.
    */
   public void enterStandby() {
     standby.set(true);
   }
 
   /** Returns whether {@link #enterStandby} was called since the previous call. */
-  boolean leaveStandby() {
+  public boolean leaveStandby() {
     return standby.getAndSet(false);
   }
 

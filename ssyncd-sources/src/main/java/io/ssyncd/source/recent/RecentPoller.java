@@ -335,7 +335,7 @@ final class RecentPoller implements Runnable {
       KernelTable table, RecentTableScan completedScan, boolean compareWithReplicatedState)
       throws InterruptedException {
     RecentTableChangePublisher changes =
-        new RecentTableChangePublisher(table, completedScan, tables.clock(), reporter);
+        new RecentTableChangePublisher(table, completedScan, tables, reporter);
     try {
       boolean changed;
       if (reporter.isStandby()) {

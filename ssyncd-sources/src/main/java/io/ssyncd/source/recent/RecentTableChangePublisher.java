@@ -22,6 +22,7 @@ final class RecentTableChangePublisher {
 
   private final KernelTable table;
   private final RecentTableScan scan;
+  private final KernelTables tables;
   private final JiffiesClock clock;
   private final Reporter reporter;
   private @Nullable JiffiesMoment moment;
@@ -29,10 +30,11 @@ final class RecentTableChangePublisher {
   private boolean foundLostRow;
 
   RecentTableChangePublisher(
-      KernelTable table, RecentTableScan scan, JiffiesClock clock, Reporter reporter) {
+      KernelTable table, RecentTableScan scan, KernelTables tables, Reporter reporter) {
     this.table = table;
     this.scan = scan;
-    this.clock = clock;
+    this.tables = tables;
+    this.clock = tables.clock();
     this.reporter = reporter;
   }
 
@@ -70,14 +72,15 @@ final class RecentTableChangePublisher {
 
   /**
    * Returns the cached rows that the scan has missed. Rows that disappeared on a standby are only
-   * dropped from the cache, because their entries must stay on the other members.
+   * dropped from the cache, because their entries must stay on the other members. A full table is
+   * the exception: it has evicted those rows, and no member would have room for them.
    */
   private List<CachedRecentRow> findDeletedRows() {
     if (!scan.wereAllRowsParsed()) {
       return List.of();
     }
     List<CachedRecentRow> missing = scan.cachedRowsMissingFromScan();
-    if (!table.leaveStandby()) {
+    if (!table.leaveStandby() || missing.isEmpty() || scan.rowCount() >= tables.module().room()) {
       return missing;
     }
     boolean restored = table.wasRestoredByLeader();

@@ -17,6 +17,7 @@ final class RecentTableScan implements RowHandler {
   private final boolean includeUnchanged;
   private final long scanNumber;
   private final List<RecentRow> changedRows = new ArrayList<>();
+  private int rowCount;
   private int seen;
   private int maxHits;
   private int malformed;
@@ -32,6 +33,7 @@ final class RecentTableScan implements RowHandler {
 
   @Override
   public void row(RowView row) {
+    rowCount++;
     maxHits = Math.max(maxHits, row.stamps());
     CachedRecentRow known = table.rows.get(row.address());
     if (known != null
@@ -89,6 +91,10 @@ final class RecentTableScan implements RowHandler {
    */
   boolean wereAllRowsParsed() {
     return malformed == 0;
+  }
+
+  int rowCount() {
+    return rowCount;
   }
 
   List<CachedRecentRow> cachedRowsMissingFromScan() {

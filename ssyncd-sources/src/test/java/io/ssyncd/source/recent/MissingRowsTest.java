@@ -9,6 +9,8 @@ import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -145,6 +147,22 @@ class MissingRowsTest extends RecentSourceFixture {
     files.set("T");
     await().until(() -> replicatedEntry(B) == null);
     assertThat(intake.acceptedMutations()).containsExactly(new Mutation.Delete(key(B)));
+  }
+
+  @Test
+  void leaderDeletesRowsThatAFullTableEvictedBeforeTheFirstScan() throws IOException {
+    Files.writeString(module.resolve("parameters/ip_list_tot"), "2\n");
+    startWith(ParsedRecentRows.formatRow(A, 0, then), ParsedRecentRows.formatRow(B, 0, then));
+    KernelTable table = tables.table("T");
+    table.truthFor(() -> true);
+    source.stop();
+    table.enterStandby();
+    files.set("T", ParsedRecentRows.formatRow(B, 0, then), ParsedRecentRows.formatRow(C, 64, then));
+
+    source.start(intake);
+
+    await().until(() -> replicatedEntry(A) == null && replicatedEntry(C) != null);
+    assertThat(intake.restoreRequestCount()).isZero();
   }
 
   @Test
