@@ -82,7 +82,7 @@ public final class ClockChangeTimestampConverter {
         : resumesSetBack && !currentRun.isDone();
   }
 
-  /** Returns whether the running conversion moves the stick entries back by a clock step. */
+  /** Returns whether this term's latest conversion moves the stick entries back by a clock step. */
   public boolean isSettingBackByAStep() {
     return stickShiftMs >= HostClock.LEAST_JUMP.toMillis();
   }

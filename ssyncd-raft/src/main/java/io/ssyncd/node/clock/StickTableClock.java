@@ -61,19 +61,20 @@ public final class StickTableClock {
 
   private long observedEpoch;
 
-  /** Bounds the wait for a conversion in one epoch, in case the prediction is wrong. */
-  private final GracePeriod conversionAwaited = new GracePeriod(Duration.ofMinutes(5));
+  /** Bounds the wait for the end of a conversion, in case the prediction is wrong. */
+  private final GracePeriod endAwaited = new GracePeriod(Duration.ofMinutes(5));
+
+  /** Bounds the wait for its first batch, because the leader may be waiting for the VIP. */
+  private final GracePeriod startAwaited = new GracePeriod(Duration.ofSeconds(30));
+
+  /** The leader gives up before its followers, so that it does not convert while they write. */
+  private final GracePeriod ownStartAwaited = new GracePeriod(Duration.ofSeconds(25));
 
   /**
-   * A leader converts only once it holds the VIP, and a balancer that serves meanwhile must be able
-   * to forward. The leader gives up first, so that it converts only while the followers wait.
+   * The last epoch in which a conversion by a step has committed entries. It is 0 if there is none,
+   * or once this copy of the clock has followed the conversion.
    */
-  private final GracePeriod leaderAwaitsVip = new GracePeriod(Duration.ofSeconds(30));
-
-  private final GracePeriod selfAwaitsVip = new GracePeriod(Duration.ofSeconds(25));
-
-  /** Whether a conversion by a step has committed entries, and this copy has not followed it. */
-  private volatile boolean partlyConverted;
+  private long convertedEpoch;
 
   /** The last leader seen, or empty if that leader may still convert the entries. */
   private String leader = "";
@@ -192,7 +193,7 @@ public final class StickTableClock {
       boolean leads =
           each.member().role() == Role.LEADER
               && (status.state() == NodeState.INGESTING
-                  || (partlyConverted && status.state() == NodeState.VERIFIED));
+                  || (convertedEpoch != 0 && status.state() == NodeState.VERIFIED));
       leaderWallBehindMs = leads ? Math.max(0, behindMs) : leaderWallBehindMs;
       if (!name.equals(self) && (leads || (starting && published != null))) {
         long measuredMs = host.steppedMillis() + wall.ahead().toMillis() + behindMs;
@@ -232,22 +233,28 @@ public final class StickTableClock {
       leading = each.member().role() == Role.LEADER ? each : leading;
     }
     mayBeOutvoted = differing > (hasOlderMember() ? 0 : 1);
-    partlyConverted &= mayBeOutvoted;
+    convertedEpoch = mayBeOutvoted ? convertedEpoch : 0;
     if (epoch != observedEpoch) {
       observedEpoch = epoch;
-      List.of(conversionAwaited, leaderAwaitsVip, selfAwaitsVip).forEach(GracePeriod::reset);
+      List.of(endAwaited, startAwaited, ownStartAwaited).forEach(GracePeriod::reset);
     }
     ClockOffset leaderWall = leading == null ? null : leading.member().clock();
     boolean awaited =
         mayBeOutvoted
             && epoch != settledEpoch
             && (leaderWall == null || prevails(leaderWall.ahead().toMillis(), ms));
-    boolean idle = awaited && (leading == null || !mayBeConverting(leading));
-    boolean selfLeads = leading != null && leading.member().name().equals(self);
+    // With one differing clock, the batches may be those of a leader that will never convert.
+    boolean unstarted = awaited && (convertedEpoch != epoch || differing < 2);
+    MemberStatusMessage own =
+        leading != null && leading.member().name().equals(self) ? leading.statusMessage() : null;
     long nowNanos = host.steadyMillis() * 1_000_000;
-    boolean waitedTooLong = conversionAwaited.update(awaited, nowNanos);
-    waitedTooLong |= leaderAwaitsVip.update(idle, nowNanos);
-    waitedTooLong |= selfAwaitsVip.update(idle && selfLeads, nowNanos);
+    boolean waitedTooLong = ownStartAwaited.update(unstarted && own != null, nowNanos);
+    if (waitedTooLong && own != null && own.state() == NodeState.VERIFIED) {
+      // The VIP can arrive much later, and the promotion must then be repeated once more.
+      converting = false;
+    }
+    waitedTooLong |= startAwaited.update(unstarted, nowNanos);
+    waitedTooLong |= endAwaited.update(awaited, nowNanos);
     if (!awaited || waitedTooLong) {
       settledEpoch = epoch;
     }
@@ -260,22 +267,15 @@ public final class StickTableClock {
         : countNear(leaderWallMs) > Math.max(countNear(entriesMs), 1);
   }
 
-  /** An older leader does not publish the end of its conversion, so its state proves nothing. */
-  private static boolean mayBeConverting(MemberInfo leader) {
-    MemberStatusMessage status = leader.statusMessage();
-    return status != null
-        && status.stickClockAheadMs() != null
-        && (status.state() == NodeState.WRITING || status.state() == NodeState.INGESTING);
-  }
-
   /** Detects the first batch of a conversion. Call on the applying thread for each log entry. */
   public void onEntryApplied(@Nullable Entry entry, TableView state) {
     if (awaitsConversion(KIND, state)
         && entry instanceof Entry.Batch batch
         && Lists.any(batch.mutations(), StickTableClock::putsStickEntry)) {
+      long epoch = state.epoch();
       synchronized (this) {
         // A starting member replays ordinary batches.
-        partlyConverted = known;
+        convertedEpoch = known ? epoch : 0;
       }
     }
   }
@@ -289,7 +289,7 @@ public final class StickTableClock {
    * entries look older than they are, or expired, until a conversion has finished.
    */
   synchronized boolean hasInterruptedSetBack() {
-    return partlyConverted && aheadOfWallMs() >= JUMP_MS;
+    return convertedEpoch != 0 && aheadOfWallMs() >= JUMP_MS;
   }
 
   /**
@@ -310,7 +310,8 @@ public final class StickTableClock {
     long ms = aheadOfWallMs();
     // One wall clock does not outvote the entries' clock, unless the cluster has no other member.
     int votesToKeep = Math.max(countNear(ms), members.size() == 1 ? 0 : 1);
-    // Once the members have stopped waiting in this epoch, a step needs a repeated promotion.
+    // Once the members have stopped waiting in this epoch, a step needs a repeated promotion. That
+    // one converts even after a slow restore, because it would otherwise repeat for ever.
     boolean followersWait = epoch != settledEpoch || converting || members.size() == 1;
     boolean change =
         Math.abs(ms) < JUMP_MS || (followersWait && countNear(0) > votesToKeep) || hasOlderMember();
@@ -333,7 +334,7 @@ public final class StickTableClock {
 
   synchronized void setBack(long ms) {
     aheadMs -= ms;
-    partlyConverted = false;
+    convertedEpoch = 0;
     // The followers copy the clock only now.
     holdProposalsIf(converting);
     converting = false;

@@ -332,8 +332,10 @@ public final class LeaderFeed {
       hasIngested = true;
       if (writeWhenIngestResumes) {
         writeWhenIngestResumes = false;
-        // The empty list makes an incremental sink compare all records.
-        local.onRecordsChanged(List.of());
+        if (feed().kind().ignoresClockSteps()) {
+          // The empty list makes HAProxy's incremental sink compare all entries.
+          local.onRecordsChanged(List.of());
+        }
         onWriteRequested();
       }
     } else {
@@ -440,10 +442,7 @@ public final class LeaderFeed {
     phase = PromotionPhase.RETRYING;
     Duration pause = delayAfterRestart(runtime.nanoTime());
     if (feed().kind().isHeldByProcess()) {
-      log.info(
-          "{}: The proxy was restarted, or may have expired sessions after a clock step. Restoring"
-              + " the replicated sessions.",
-          feed());
+      log.info("{}: The proxy may have lost its sessions. Restoring the replicated ones.", feed());
     }
     CompletableFuture<Void> committed =
         runtime.completeOnTimeout(ingest.whenDrained(intake), null, tuning.drainTimeout());

@@ -39,6 +39,7 @@ class StickTableClockTest {
 
   private long trueMs = 1_800_000_000_000L;
   private long ownErrorMs;
+  private NodeState ownState = FOLLOWER;
   private HostClock host;
   private StickTableClock clock;
   private final SessionTable table = new SessionTable();
@@ -71,7 +72,7 @@ class StickTableClockTest {
   /** Returns the error of the stick entries' clock after the given time with these members. */
   private long observe(int seconds, MemberInfo... others) {
     List<MemberInfo> members = new ArrayList<>(List.of(others));
-    members.add(member("me", Role.FOLLOWER, ownErrorMs, clock.aheadOfWallMs()));
+    members.add(member("me", ownState, ownErrorMs, clock.aheadOfWallMs()));
     for (int i = 0; i < 4 * seconds; i++) {
       trueMs += 250;
       boolean unused = clock.update(members, "me");
@@ -178,19 +179,48 @@ class StickTableClockTest {
     return clock.awaitsConversion(StickTableClock.KIND, table);
   }
 
+  private void applyBatch() {
+    var key = new OpaqueKey(new Scope(StickTableClock.KIND, "shop"), Bytes.utf8("client"));
+    Mutation put = new Mutation.Put(new OpaqueRecord(key, trueMs, Bytes.utf8("")));
+    clock.onEntryApplied(new Entry.Batch("a", table.epoch(), 1, List.of(put)), table);
+  }
+
   @ParameterizedTest
-  @CsvSource({"VERIFIED, 30", "WRITING, 300", "INGESTING, 300"})
-  void waitsForAConversionOnlyAsLongAsTheLeaderCanMakeProgress(NodeState leader, int seconds) {
+  @CsvSource({"false, 30", "true, 300"})
+  void waitsLongerInEachEpochOnceItsConversionHasStarted(boolean started, int seconds) {
     startAndFollow();
     ownErrorMs = HOUR_MS;
+    MemberInfo leader = member("a", Role.LEADER, HOUR_MS, -HOUR_MS);
 
     for (int epoch = 0; epoch < 2; epoch++) {
       beginEpoch();
-      observe(seconds - 1, member("a", leader, HOUR_MS, -HOUR_MS));
+      observe(1, leader);
+      if (started) {
+        applyBatch();
+      }
+      observe(seconds - 2, leader);
       assertThat(waits()).isTrue();
     }
-    observe(2, member("a", leader, HOUR_MS, -HOUR_MS));
+    observe(2, leader);
     assertThat(waits()).isFalse();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"VERIFIED, 20, true", "VERIFIED, 26, false", "WRITING, 26, true"})
+  void repeatedPromotionConvertsUnlessTheVipIsLate(NodeState state, int seconds, boolean converts) {
+    startAndFollow();
+    ownErrorMs = HOUR_MS;
+    ownState = state;
+    MemberInfo follower = member("a", Role.FOLLOWER, HOUR_MS, -HOUR_MS);
+    observe(1, follower);
+    assertThat(clock.differsFromMostWallClocks()).isFalse();
+    observe(10, follower);
+    assertThat(clock.differsFromMostWallClocks()).isTrue();
+
+    beginEpoch();
+    observe(seconds, follower);
+
+    assertThat(clock.beginTerm(table.epoch())).isEqualTo(converts ? -HOUR_MS : 0);
   }
 
   @Test
@@ -228,9 +258,7 @@ class StickTableClockTest {
     ownErrorMs = -HOUR_MS;
     beginEpoch();
     observe(1, member("a", INGESTING, -HOUR_MS, HOUR_MS));
-    var key = new OpaqueKey(new Scope(StickTableClock.KIND, "shop"), Bytes.utf8("client"));
-    Mutation converted = new Mutation.Put(new OpaqueRecord(key, trueMs - HOUR_MS, Bytes.utf8("")));
-    clock.onEntryApplied(new Entry.Batch("a", table.epoch(), 1, List.of(converted)), table);
+    applyBatch();
     assertThat(clock.hasInterruptedSetBack()).isTrue();
 
     assertThat(observe(5, member("a", VERIFIED, -HOUR_MS, 0L))).isEqualTo(-HOUR_MS);
