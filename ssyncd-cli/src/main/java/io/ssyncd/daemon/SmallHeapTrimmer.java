@@ -106,7 +106,7 @@ final class SmallHeapTrimmer {
   static final class Policy {
     private static final int IDLE_FREE_PERCENT = 30;
 
-    /** With less room, G1 would start a marking cycle after every other collection. */
+    /** Leaves room for promoted objects below the launcher's marking threshold of 70%. */
     private static final int BUSY_FREE_PERCENT = 45;
 
     /**
