@@ -35,9 +35,15 @@ final class CostBenchmark {
   /** Work that runs once a minute falls into three of five such rounds, and so into the median. */
   private static final int IDLE_SECONDS = Math.max(1, SECONDS * 3 / 5);
 
+  /** One product's share of a round at the busy rate. */
+  private static final int TURN_SECONDS = Math.max(1, SECONDS / 4);
+
+  /** Long enough to include a new log segment and etcd's periodic work. */
+  private static final int DISK_SECONDS = SECONDS * 10;
+
   /**
-   * The JVM compiles a method at its 200th call, which takes 100 s for work that runs twice a
-   * second.
+   * The JVM compiles a method at its 200th call, which takes 200 s for work that runs once a
+   * second. The clusters therefore run this long under load, and as long again without.
    */
   private static final int WARM_UP_SECONDS = Math.max(1, SECONDS * 5 / 3);
 
@@ -49,7 +55,7 @@ final class CostBenchmark {
 
   /** The load enlarges the tables, so the phases always run in this order. */
   private static final List<String> HAPROXY_PHASES =
-      List.of("idle", "busy", "slow", "lag", "ingest", "refill");
+      List.of("idle", "busy", "slow", "disk", "lag", "ingest", "refill");
 
   private static final String LOSS_PHASE = "loss";
 
@@ -115,9 +121,13 @@ final class CostBenchmark {
       fillAndWarmUp();
       for (String phase : phases) {
         switch (phase) {
-          case "idle" -> measureTogether(phase, IDLE_SECONDS);
-          case "busy" -> measureUnderLoad(phase, BUSY_RATE);
-          case "slow" -> measureUnderLoad(phase, SLOW_RATE);
+          case "idle" -> measureTogether(phase, rounds, IDLE_SECONDS);
+          case "busy" -> measureBusyInTurns();
+          case "slow" -> measureUnderLoad(phase, SLOW_RATE, rounds, SECONDS);
+          case "disk" -> {
+            measureUnderLoad("disk.slow", SLOW_RATE, 1, DISK_SECONDS);
+            measureUnderLoad("disk.busy", BUSY_RATE, 1, DISK_SECONDS);
+          }
           case "lag" ->
               takeTurns(
                   phase, (cluster, prefix) -> addLatency(prefix, cluster.measureLag(LAG_SECONDS)));
@@ -172,6 +182,7 @@ final class CostBenchmark {
     for (SteadyLoad load : startLoads("warm", BUSY_RATE, seconds).values()) {
       boolean unused = load.await();
     }
+    TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
   }
 
   private Map<String, SteadyLoad> startLoads(String keyPrefix, int rate, int seconds) {
@@ -181,25 +192,51 @@ final class CostBenchmark {
     return loads;
   }
 
-  private void measureUnderLoad(String phase, int rate) throws IOException, InterruptedException {
-    Map<String, SteadyLoad> loads = startLoads(phase, rate, SETTLE_SECONDS + rounds * SECONDS);
-    measureTogether(phase, SECONDS);
+  private void measureUnderLoad(String phase, int rate, int count, int seconds)
+      throws IOException, InterruptedException {
+    Map<String, SteadyLoad> loads = startLoads(phase, rate, SETTLE_SECONDS + count * seconds);
+    measureTogether(phase, count, seconds);
     for (Map.Entry<String, SteadyLoad> load : loads.entrySet()) {
-      if (!load.getValue().await()) {
-        reportProblem("the load of " + load.getKey() + " fell behind during " + phase);
-      }
+      awaitLoad(load.getValue(), load.getKey(), phase);
     }
+  }
+
+  private void awaitLoad(SteadyLoad load, String product, String phase)
+      throws IOException, InterruptedException {
+    if (!load.await()) {
+      reportProblem("the load of " + product + " fell behind during " + phase);
+    }
+  }
+
+  /** At this rate, all products together saturate two cores, which changes how they batch. */
+  private void measureBusyInTurns() throws IOException, InterruptedException {
+    List<Map.Entry<String, MeasuredCluster>> order = new ArrayList<>(clusters.entrySet());
+    for (int round = 1; round <= rounds; round++) {
+      announce("busy", round, rounds);
+      for (Map.Entry<String, MeasuredCluster> cluster : order) {
+        SteadyLoad load =
+            new SteadyLoad(
+                cluster.getValue(), "busy" + round, BUSY_RATE, SETTLE_SECONDS + TURN_SECONDS);
+        TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
+        UsageWindow window = new UsageWindow(cluster.getValue());
+        awaitLoad(load, cluster.getKey(), "busy");
+        window.finish(cluster.getKey() + ".busy", results);
+      }
+      Collections.reverse(order);
+    }
+    checkLeaders("busy");
   }
 
   /**
    * Measures consecutive windows that all clusters share, so that they also share any noise. No
    * client watches or polls a daemon meanwhile.
    */
-  private void measureTogether(String phase, int seconds) throws IOException, InterruptedException {
+  private void measureTogether(String phase, int count, int seconds)
+      throws IOException, InterruptedException {
     TimeUnit.SECONDS.sleep(SETTLE_SECONDS);
     Schedule schedule = Schedule.everySeconds(seconds);
-    for (int round = 1; round <= rounds; round++) {
-      announce(phase, round);
+    for (int round = 1; round <= count; round++) {
+      announce(phase, round, count);
       Map<String, UsageWindow> windows = new LinkedHashMap<>();
       for (Map.Entry<String, MeasuredCluster> cluster : clusters.entrySet()) {
         windows.put(cluster.getKey(), new UsageWindow(cluster.getValue()));
@@ -263,7 +300,7 @@ final class CostBenchmark {
     }
     List<Map.Entry<String, StickTableCluster>> order = new ArrayList<>(balancers.entrySet());
     for (int round = 1; round <= rounds; round++) {
-      announce(phase, round);
+      announce(phase, round, rounds);
       for (Map.Entry<String, StickTableCluster> cluster : order) {
         turn.measure(cluster.getValue(), cluster.getKey() + "." + phase + ".");
         checkLeaders(phase);
@@ -281,7 +318,7 @@ final class CostBenchmark {
             SessionKeyGenerator.withPaddedPrefix("warm"), LOSS_RATE, WARM_UP_SECONDS);
         cluster.awaitStandbyPounds();
         for (int round = 1; round <= rounds; round++) {
-          announce(name, round);
+          announce(name, round, rounds);
           SessionKeyGenerator keys = SessionKeyGenerator.withPaddedPrefix(LOSS_PHASE + round);
           addLatency(name + ".", LossWindowProbe.measure(cluster, keys, LOSS_RATE, LOSS_SECONDS));
         }
@@ -310,7 +347,7 @@ final class CostBenchmark {
     problems.add(problem);
   }
 
-  private void announce(String phase, int round) {
-    System.err.println("bench: cost, " + phase + ", round " + round + " of " + rounds);
+  private static void announce(String phase, int round, int count) {
+    System.err.println("bench: cost, " + phase + ", round " + round + " of " + count);
   }
 }
