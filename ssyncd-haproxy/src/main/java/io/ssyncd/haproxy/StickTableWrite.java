@@ -21,6 +21,7 @@ import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.packed.UsedTimes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -36,11 +37,6 @@ import org.jspecify.annotations.Nullable;
 /** One write to one stick table. Confined to the thread of its {@link PeerWriter}. */
 final class StickTableWrite {
   private static final int ENTRIES_PER_CHUNK = 1024;
-
-  /** Larger tables are sorted by whole seconds, which keeps most accesses sequential. */
-  private static final int MAX_RECORDS_FOR_EXACT_ORDER = 100_000;
-
-  private static final int AGE_GROUPS = 8;
 
   /**
    * The parameters that all tables of a write share.
@@ -82,8 +78,8 @@ final class StickTableWrite {
   /** The indexes of the records that the last read-back did not show. */
   private final BitSet missing = new BitSet();
 
-  /** The records' indexes in the lower 32 bits, least recently used first. */
-  private long[] oldestFirst = {};
+  /** The records' indexes, least recently used first. */
+  private int[] oldestFirst = {};
 
   /** Caches the servers' local IDs for one chunk of entries. */
   private final Map<Bytes, Integer> serverIds = new HashMap<>();
@@ -169,18 +165,8 @@ final class StickTableWrite {
     Iterator<OpaqueKey> localKeys = haproxy.keys(scope);
     recordsIndex = state.appliedIndex();
     records = state.records(scope);
-    long startMs = context.config().nowMs();
-    long unitMs = records.size() > MAX_RECORDS_FOR_EXACT_ORDER ? 1000 : 10;
-    oldestFirst = new long[records.size()];
-    int count = 0;
-    for (SessionRecord record : records) {
-      step();
-      long age =
-          Math.min(Math.max(0, startMs / unitMs - record.usedMs() / unitMs), Integer.MAX_VALUE);
-      oldestFirst[count] = (-age << Integer.SIZE) | count;
-      count++;
-    }
-    Arrays.sort(oldestFirst);
+    oldestFirst = AgeOrder.oldestFirst(UsedTimes.of(records), context.config().nowMs());
+    int count = oldestFirst.length;
     int sizeLimit = haproxy.tables().sizeLimit(scope);
     int firstThatFits = count - sizeLimit;
     int[] order = chooseOrder();
@@ -203,35 +189,19 @@ final class StickTableWrite {
   }
 
   /**
-   * Returns the records' indexes in the order in which to write them. A large table that has room
-   * gets them in a few age groups, oldest group first. Within a group they keep the order of the
-   * replica, which the mirror shares, so that most accesses hit the CPU's cache.
+   * Returns the records' indexes in the order in which to write them. Age groups are faster, and
+   * suffice for a large table that has room.
    */
   private int[] chooseOrder() {
-    int[] order = new int[oldestFirst.length];
-    Arrays.setAll(order, i -> (int) oldestFirst[i]);
-    if (order.length > MAX_RECORDS_FOR_EXACT_ORDER
-        && hasRoomFor(Math.max(order.length, haproxy.entryCount(scope)))) {
-      int groupSize = order.length / AGE_GROUPS + 1;
-      for (int from = 0; from < order.length; from += groupSize) {
-        Arrays.sort(order, from, Math.min(order.length, from + groupSize));
-      }
-      if (haproxy.tables().isResumingRefill()) {
-        return resumeAt(Math.min(order.length, haproxy.entryCount(scope)), order);
-      }
+    int count = oldestFirst.length;
+    if (count <= AgeOrder.MAX_RECORDS_FOR_EXACT_ORDER
+        || !hasRoomFor(Math.max(count, haproxy.entryCount(scope)))) {
+      return oldestFirst;
     }
-    return order;
-  }
-
-  /**
-   * Puts the records first that an interrupted refill has probably not reached. The others follow
-   * backwards, because any that HAProxy lacks are most likely near that position.
-   */
-  private static int[] resumeAt(int position, int[] order) {
-    int[] resumed = new int[order.length];
-    int unsent = order.length - position;
-    Arrays.setAll(resumed, i -> order[i < unsent ? position + i : order.length - 1 - i]);
-    return resumed;
+    int[] order = AgeOrder.inGroups(oldestFirst);
+    return haproxy.tables().isResumingRefill()
+        ? AgeOrder.resumeAt(Math.min(count, haproxy.entryCount(scope)), order)
+        : order;
   }
 
   private boolean hasRoomFor(long entries) {
@@ -525,15 +495,13 @@ final class StickTableWrite {
             (long) haproxy.entryCount(scope) + missing.cardinality() + skipped.cardinality());
     int first = hasRoom ? 0 : Math.max(0, oldestFirst.length - haproxy.entryCount(scope));
     long displaced =
-        Arrays.stream(oldestFirst, first, oldestFirst.length)
-            .filter(each -> missing.get((int) each))
-            .count();
+        Arrays.stream(oldestFirst, first, oldestFirst.length).filter(missing::get).count();
     if (displaced * 100 <= (hasRoom ? 0 : oldestFirst.length - first)) {
       return false;
     }
     for (int i = first; i < oldestFirst.length; i++) {
       step();
-      SessionRecord record = state.get(records.get((int) oldestFirst[i]).key());
+      SessionRecord record = state.get(records.get(oldestFirst[i]).key());
       StickEntry entry = record == null || isDeleted(record) ? null : decodeIfWritable(record);
       if (entry != null) {
         LocalEntry local = haproxy.get(entry.key());

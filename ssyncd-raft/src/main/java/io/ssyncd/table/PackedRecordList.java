@@ -3,9 +3,11 @@ package io.ssyncd.table;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.session.Interner;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.packed.PackedMapView;
+import io.ssyncd.table.packed.UsedTimes;
 import java.util.AbstractList;
 import java.util.HashMap;
 import java.util.Iterator;
@@ -17,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * An immutable point-in-time list of the records of one farm, table or map. Every access decodes
  * the record from its bytes.
  */
-final class PackedRecordList extends AbstractList<SessionRecord> {
+final class PackedRecordList extends AbstractList<SessionRecord> implements UsedTimes {
   private final Scope scope;
   private final long hashSum;
   private final PackedMapView records;
@@ -93,6 +95,21 @@ final class PackedRecordList extends AbstractList<SessionRecord> {
     KeyPrefixGroup(SessionRecord representative) {
       this.representative = representative;
     }
+  }
+
+  @Override
+  public long[] usedTimesMs() {
+    if (scope.kind() == Kind.RECENT) {
+      // The latest of an entry's timestamps can be at any position.
+      return stream().mapToLong(SessionRecord::usedMs).toArray();
+    }
+    long[] times = new long[records.size()];
+    PackedMapView.Cursor each = records.cursor();
+    for (int i = 0; each.next(); i++) {
+      times[i] =
+          RecordCodec.readTimestampMs(scope.kind(), each.bytes(), each.offset(), each.length());
+    }
+    return times;
   }
 
   @Override

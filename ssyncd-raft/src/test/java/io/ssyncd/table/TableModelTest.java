@@ -10,6 +10,7 @@ import io.ssyncd.session.RandomRecords;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.packed.UsedTimes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -77,6 +78,10 @@ class TableModelTest {
       assertThat(fixture.table.records(scope))
           .as("%s", generator)
           .containsExactlyInAnyOrderElementsOf(records);
+      List<SessionRecord> stored = fixture.table.records(scope);
+      assertThat(UsedTimes.of(stored))
+          .as("%s", generator)
+          .isEqualTo(stored.stream().mapToLong(SessionRecord::usedMs).toArray());
       assertThat(fixture.table.digest(scope)).as("%s", generator).isEqualTo(digest(scope, records));
     }
     model.forEach((key, record) -> assertThat(fixture.table.get(key)).isEqualTo(record));

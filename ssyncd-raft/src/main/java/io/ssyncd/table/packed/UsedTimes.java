@@ -1,0 +1,17 @@
+package io.ssyncd.table.packed;
+
+import io.ssyncd.session.SessionRecord;
+import java.util.List;
+
+/** A list of records that can read their times of last use without decoding the records. */
+public interface UsedTimes {
+  /** Returns each record's {@link SessionRecord#usedMs}, in the order of the list. */
+  long[] usedTimesMs();
+
+  /** Returns the same for any list, and decodes the records only if it must. */
+  static long[] of(List<SessionRecord> records) {
+    return records instanceof UsedTimes packed
+        ? packed.usedTimesMs()
+        : records.stream().mapToLong(SessionRecord::usedMs).toArray();
+  }
+}
