@@ -27,7 +27,8 @@
  *
  * <p>All promotion and feed state is confined to the thread {@code ssyncd-node-NAME}, which never
  * blocks. Each part's package names its other threads. The Raft log's threads apply entries, record
- * the changed keys, fence writes and pass tasks to the node thread.
+ * the changed keys, fence writes and pass tasks to the node thread. They also write a small commit
+ * to a sink that can take it without blocking.
  *
  * <h2>Periodic work</h2>
  *
@@ -35,7 +36,7 @@
  * entries other than batches are handled as events. A member sends its status to the others when it
  * changes, but its applied index only twice a second. This periodic work remains, because it
  * detects failures that produce no event. Work that can block has its own thread, and the repeating
- * tasks of these threads share their instants. Each item gives its interval:
+ * tasks of these threads wake at the same times. Each item gives its interval:
  *
  * <ul>
  *   <li>The leader's heartbeat, and the checks of its lease and for overdue heartbeats: {@code
@@ -73,8 +74,8 @@
  *       map, so ssyncd must poll the whole table. A standby also compares each kernel table with
  *       the replicated state after changes and once a minute, within the CPU budget of the standby
  *       sync.
- *   <li>HAProxy does not report deletions, so each member reads all stick tables periodically. The
- *       interval grows with the tables, which keeps the average cost constant.
+ *   <li>HAProxy does not report deletions, so each member counts or lists all stick tables
+ *       periodically. The interval grows with the tables, which keeps the average cost constant.
  *   <li>The status page reads the records of a plug-in that names backends, and those of a farm or
  *       map with more than 4,096 backends or values. It spends at most about 1% of a core on
  *       counting them by backend. Expiry also reads such a farm or map.

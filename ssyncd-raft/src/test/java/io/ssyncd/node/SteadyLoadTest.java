@@ -4,11 +4,12 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.members.MemberStatusCodec;
+import io.ssyncd.session.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -20,9 +21,16 @@ class SteadyLoadTest extends PromotionFixture {
 
   private int sessions;
 
-  @BeforeEach
-  void startAndSettle() throws Exception {
-    cluster.materialise = NodeConfig.Materialise.continuous(Set.of(TestCluster.F1.kind()));
+  /**
+   * @param writesOnCommit whether the standbys write each commit at once, as they do for HAProxy
+   */
+  private void startAndSettle(boolean writesOnCommit) throws Exception {
+    Kind kind = TestCluster.F1.kind();
+    cluster.materialise =
+        writesOnCommit
+            ? new NodeConfig.Materialise(
+                Set.of(kind), Map.of(), Map.of(kind, Duration.ZERO), 100, Set.of(kind))
+            : NodeConfig.Materialise.continuous(Set.of(kind));
     startWithSessionsOnLeaderA(1);
     time.runFor(TestCluster.SETTLE_TIME);
   }
@@ -46,7 +54,8 @@ class SteadyLoadTest extends PromotionFixture {
 
   @ParameterizedTest
   @ValueSource(ints = {10, 50, 400})
-  void sendsTwoStatusMessagesASecondAtAnyCommitRate(int pauseMs) {
+  void sendsTwoStatusMessagesASecondAtAnyCommitRate(int pauseMs) throws Exception {
+    startAndSettle(/* writesOnCommit= */ false);
     List<byte[]> leader = recordStatusMessagesOf("a");
     List<byte[]> follower = recordStatusMessagesOf("b");
 
@@ -59,8 +68,20 @@ class SteadyLoadTest extends PromotionFixture {
   }
 
   @ParameterizedTest
-  @CsvSource({"a,1000", "a,1160", "a,1320", "b,1000", "b,1160", "b,1320"})
-  void reportsAFailureUnderLoadBeforeTheNextTick(String member, int loadMs) {
+  @CsvSource({
+    "a,1000,false",
+    "a,1160,false",
+    "a,1320,false",
+    "b,1000,false",
+    "b,1160,false",
+    "b,1320,false",
+    "b,1000,true",
+    "b,1080,true",
+    "b,1160,true"
+  })
+  void reportsAFailureUnderLoadBeforeTheNextTick(String member, int loadMs, boolean writesOnCommit)
+      throws Exception {
+    startAndSettle(writesOnCommit);
     commitFor(loadMs, STEP_MS);
     List<byte[]> messages = recordStatusMessagesOf(member);
 
@@ -73,7 +94,8 @@ class SteadyLoadTest extends PromotionFixture {
   }
 
   @Test
-  void timedStandbySyncDoesNotWaitForATick() {
+  void timedStandbySyncDoesNotWaitForATick() throws Exception {
+    startAndSettle(/* writesOnCommit= */ false);
     for (int round = 0; round < 5; round++) {
       time.runFor(Duration.ofMillis(3_000));
       commitFor(STEP_MS, STEP_MS);

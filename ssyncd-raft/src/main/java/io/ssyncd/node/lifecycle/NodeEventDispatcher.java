@@ -25,12 +25,12 @@ import org.slf4j.LoggerFactory;
  * node thread. The listeners of the Raft log and the replicated state are called on the log's
  * threads, and pass their work on.
  *
- * <p>One timer drives all periodic work of the node thread. Each of its wake-ups proves progress to
- * the watchdog and renews a leader's lease. A member is idle while it is ready, has a quorum, and
+ * <p>One timer drives all periodic work of the node thread. Its wake-ups prove progress to the
+ * watchdog and renew a leader's lease. A member is idle while it is ready, has a quorum, and
  * receives no event. It then ticks only twice a second, and otherwise at every wake-up.
  *
- * <p>A batch of records is not an event, and never wakes the node thread. It does show that clients
- * would notice a failure, so the wake-ups of the next second look for one between the ticks.
+ * <p>A batch of records is not an event, and never wakes the node thread. Batches show that clients
+ * are active, so the wake-ups of the next second check for failures between the ticks.
  */
 public final class NodeEventDispatcher
     implements LogListener, TableListener, LocalFeedRegistry.FeedStartStopListener {
@@ -121,6 +121,7 @@ public final class NodeEventDispatcher
     }
     boolean urgent =
         now - lastEventNanos < RECENT_NANOS
+            || now - lastBatchNanos < RECENT_NANOS
             || parts.cluster.holdsVip()
             || parts.replication.feeds().isActiveActive()
             || parts.replication.hasTimedStandbySync();
@@ -160,7 +161,7 @@ public final class NodeEventDispatcher
         || !parts.cluster.members().areAllSettled()) {
       return false;
     }
-    if (!leads && parts.replication.hasTimedStandbySync()) {
+    if (!leads) {
       parts.replication.exchangeRecordsWithLeader(context.raft().status());
     }
     if (statusDue) {
