@@ -7,7 +7,7 @@ import java.util.Arrays;
  * is known, so each sort takes linear time.
  */
 final class AgeOrder {
-  /** Larger tables are sorted by whole seconds, which keeps most accesses sequential. */
+  /** Larger tables are sorted by whole seconds, so that the replica is read mostly in sequence. */
   static final int MAX_RECORDS_FOR_EXACT_ORDER = 100_000;
 
   private static final int AGE_GROUPS = 8;

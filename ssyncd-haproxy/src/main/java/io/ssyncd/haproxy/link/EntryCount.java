@@ -32,9 +32,11 @@ import java.util.Set;
  *       for each request, even of a known client, and {@code used} includes it until the response.
  * </ul>
  *
- * <p>No term can be too low, so nothing can make up for a deleted entry. A term is too high if an
- * entry is added or expires during the attempt, which is therefore repeated. It stays too high
- * while a stream without such an allocation is open, and the table is then listed.
+ * <p>No term can be too low. The count can briefly be too high, because a thread of HAProxy
+ * allocates an entry for each update from a peer, even of a known key. The proof therefore takes
+ * the lower of two counts, and needs two matches in a row once it has seen a shortfall. A term is
+ * too high if an entry is added or expires during the attempt, which is therefore repeated. It
+ * stays too high while a stream without such an allocation is open, and the table is then listed.
  */
 final class EntryCount {
   /** A smaller table costs less to list than to count. */
@@ -45,6 +47,9 @@ final class EntryCount {
 
   private static final int LOOKUPS_PER_BATCH = 500;
   private static final int MAX_ATTEMPTS = 16;
+
+  /** After a failure with several batches of lookups, this many scans list the table at once. */
+  private static final int SCANS_WITHOUT_COUNT = 7;
 
   /** The retries delay the listing that finds a deletion, so they must take less time than it. */
   private static final long MAX_RETRY_MS = 150;
@@ -98,16 +103,17 @@ final class EntryCount {
     connection.lock.lock();
     try {
       connection.requireOpen();
-      if (!findDoubtfulKeys()) {
+      if (readNumber < tables.nextCountedScans.getOrDefault(scope, 0L) || !findDoubtfulKeys()) {
         return false;
       }
       // An erasure that is still on its way would create its entry after the lookup.
       KeyScan.awaitBarrier(connection);
-      lookUpInBatches();
+      int lookups = lookUpInBatches();
       long deadlineMs = nowMs() + MAX_RETRY_MS;
+      boolean needsConfirmation = false;
       for (int attempt = 0; attempt < MAX_ATTEMPTS && nowMs() <= deadlineMs; attempt++) {
         long difference = compareWithBound();
-        if (difference == 0) {
+        if (difference == 0 && !needsConfirmation) {
           doubtful.keySet().stream()
               .filter(key -> mirror.get(key) == null)
               .forEach(tables.unmirrored::add);
@@ -117,6 +123,10 @@ final class EntryCount {
         if (Math.abs(difference) > MAX_DIFFERENCE_TO_RETRY) {
           break;
         }
+        needsConfirmation = difference > 0 || (difference < 0 && needsConfirmation);
+      }
+      if (lookups > LOOKUPS_PER_BATCH) {
+        tables.nextCountedScans.put(scope, readNumber + SCANS_WITHOUT_COUNT + 1);
       }
       return false;
     } finally {
@@ -147,11 +157,13 @@ final class EntryCount {
             .allMatch(key -> KeyScan.formatKey(layout.keyType, key) != null);
   }
 
-  private void lookUpInBatches() throws IOException, InterruptedException {
+  /** Returns the number of keys that were looked up. */
+  private int lookUpInBatches() throws IOException, InterruptedException {
     List<OpaqueKey> due = dueKeys();
     for (int from = 0; from < due.size(); from += LOOKUPS_PER_BATCH) {
       lookUpAndRun(due.subList(from, Math.min(due.size(), from + LOOKUPS_PER_BATCH)), List.of());
     }
+    return due.size();
   }
 
   private List<OpaqueKey> dueKeys() {
@@ -164,8 +176,6 @@ final class EntryCount {
 
   /** Returns the bound minus the count, or {@link Long#MAX_VALUE} if there is no bound. */
   private long compareWithBound() throws IOException, InterruptedException {
-    // Another thread of HAProxy briefly allocates an entry for each update from a peer, even of a
-    // known key. The lower of two counts omits it.
     boolean sticks = layout.storesServer || layout.field(DataType.SERVER_ID) != null;
     List<String> responses =
         lookUpAndRun(

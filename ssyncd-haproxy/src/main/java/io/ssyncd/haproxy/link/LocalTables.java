@@ -21,6 +21,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.List;
@@ -88,6 +89,9 @@ public final class LocalTables implements MirroredTables {
 
   /** The tables that the current scan need not list. The marks of their entries mean nothing. */
   private final Set<Scope> provenComplete = new HashSet<>();
+
+  /** The first {@link #readNumber} at which {@link EntryCount} may try each table again. */
+  final Map<Scope, Long> nextCountedScans = new HashMap<>();
 
   private volatile int clearedCount;
   final HaproxyLink link;

@@ -131,6 +131,17 @@ final class HaproxyModel {
     current().table.pendingRequests++;
   }
 
+  /** Starts a stream that has its response headers and never ends. */
+  void startDownload() {
+    current().requests++;
+    current().downloads++;
+  }
+
+  /** Returns how many single keys the current process has shown on the admin socket. */
+  int lookupCount() {
+    return current().lookups;
+  }
+
   /** Returns how often the current process has listed its table on the admin socket. */
   int listingCount() {
     return current().listings;

@@ -50,6 +50,7 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
 
   static String run(ModelProcess process, String command) {
     if (command.startsWith(SHOW_KEY)) {
+      process.lookups++;
       ModelTable.Entry entry = process.table.get(command.substring(SHOW_KEY.length()));
       return entry == null ? "" : showEntries(process.table, List.of(entry));
     }
@@ -67,7 +68,8 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
       }
       case "show stat -1 2 -1" ->
           "# pxname,svname,qcur,qmax,scur,smax,slim,stot,\n%s,BACKEND,0,0,%s,0,0,%s,\n"
-              .formatted(TABLE, process.table.pendingRequests, process.requests);
+              .formatted(
+                  TABLE, process.table.pendingRequests + process.downloads, process.requests);
       case "get var proc.ssyncd_filled" ->
           process.filled ? "proc.ssyncd_filled: type=sint value=<1>\n" : "Variable not found.\n";
       default -> {

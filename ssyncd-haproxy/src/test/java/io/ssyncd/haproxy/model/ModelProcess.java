@@ -34,7 +34,9 @@ final class ModelProcess {
   boolean transferComplete;
   boolean stopping;
   long requests;
+  int downloads;
   int listings;
+  int lookups;
 
   /** The variable {@code proc.ssyncd_filled}. */
   boolean filled;

@@ -420,6 +420,29 @@ class SimulatedEndpointTest {
   }
 
   @Test
+  void stopsLookingUpExpiredKeysWhileADownloadPreventsAMatch() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    leader.haproxy.startDownload();
+    int waveSize = 600;
+    int waves = 3;
+    for (int wave = 0; wave < waves; wave++) {
+      for (int i = 0; i < waveSize; i++) {
+        leader.haproxy.visit("wave" + wave + "-" + i);
+      }
+      site.simulator.runFor(SCAN_INTERVAL.multipliedBy(2));
+    }
+    site.simulator.runFor(Duration.ofMinutes(1));
+    for (int i = 0; i < 5500; i++) {
+      leader.haproxy.visit("late" + i);
+    }
+
+    site.simulator.runFor(EXPIRE.minusSeconds(50));
+
+    assertThat(leader.link().tables().size()).isEqualTo(5500);
+    assertThat(leader.haproxy.lookupCount()).isBetween(waveSize, 2 * waveSize - 1);
+  }
+
+  @Test
   void findsALossThatAnErasedEntryMasks() throws Exception {
     Site.Balancer leader = leaderThatSkipsListings();
     Site.Balancer standby = site.new Balancer("a", "b");

@@ -8,7 +8,7 @@ public interface UsedTimes {
   /** Returns each record's {@link SessionRecord#usedMs}, in the order of the list. */
   long[] usedTimesMs();
 
-  /** Returns the same for any list, and decodes the records only if it must. */
+  /** Returns the times of last use of any list, and decodes the records only if it must. */
   static long[] of(List<SessionRecord> records) {
     return records instanceof UsedTimes packed
         ? packed.usedTimesMs()
