@@ -47,13 +47,16 @@ final class SmallHeapTrimmer {
     }
   }
 
-  /** An operator's own ratios, collector or -Xms win. The latter sets both sizes to one value. */
+  /**
+   * An operator's own ratios, collector or sizes win. With such sizes or an unknown Java, the
+   * launcher keeps G1's adaptive marking threshold, and a tight heap would be marked continuously.
+   */
   private boolean hasLauncherDefaults() {
     return initialMinFree.getOrigin() == VMOption.Origin.DEFAULT
         && initialMaxFree.getOrigin() == VMOption.Origin.DEFAULT
         && flag("UseG1GC").equals("true")
         && flag("ExplicitGCInvokesConcurrent").equals("true")
-        && !flag("MinHeapSize").equals(flag("InitialHeapSize"));
+        && flag("G1UseAdaptiveIHOP").equals("false");
   }
 
   private String flag(String name) {
