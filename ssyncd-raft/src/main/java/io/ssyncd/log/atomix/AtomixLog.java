@@ -218,9 +218,8 @@ public final class AtomixLog implements ReplicatedLog {
     if (member == null) {
       return logNotRunningFailure();
     }
-    // The log keeps its newest entry in memory, so a reused array would corrupt a follower after
-    // the
-    // commit.
+    // The log keeps its newest entry in memory, so a reused array would corrupt a follower's
+    // log after the commit.
     return member
         .proposals
         .pipeline

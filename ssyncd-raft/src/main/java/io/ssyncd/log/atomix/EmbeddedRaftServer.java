@@ -8,6 +8,7 @@ import io.atomix.protocols.raft.protocol.RaftServerProtocol;
 import io.atomix.protocols.raft.storage.log.RaftLog;
 import io.atomix.utils.concurrent.ThreadModel;
 import io.atomix.utils.serializer.Serializer;
+import io.ssyncd.log.Durability;
 import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
@@ -77,7 +78,7 @@ final class EmbeddedRaftServer {
   private static final Duration TAKEOVER_REQUEST_WINDOW = Duration.ofSeconds(7);
   private static final Duration TICK_INTERVAL = Duration.ofMillis(50);
 
-  /** The longest interval of the periodic tasks while the leader and the members stay the same. */
+  /** The longest interval of the periodic tasks while no election or membership step runs. */
   private static final Duration MAX_IDLE_TICK_INTERVAL = Duration.ofMillis(250);
 
   final CommittedStateRecovery recovery;
@@ -250,6 +251,10 @@ final class EmbeddedRaftServer {
           elections.commitNotifier.onCommit();
           elections.commits.recordCommitProgress();
           elections.rollbacks.markProgressIfDue();
+          if (config.durability() == Durability.OS) {
+            // Without flushes, only the ticks store the acknowledged index.
+            ticker.onEvent();
+          }
         });
   }
 

@@ -78,7 +78,7 @@ class CommitInferenceTest {
   void entryThatOnlyOneFollowerKnewAsCommittedSurvivesThatFollower() throws Exception {
     try (LogCluster cluster = start(3)) {
       Node follower = null;
-      // An attempt fails if the previous entry was committed just before it.
+      // An attempt fails in the term's first second, or just after the previous commit.
       for (int attempt = 0; attempt < 20 && follower == null; attempt++) {
         follower = applyOnOneFollower(cluster);
       }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A small checksummed file that is replaced atomically and synced to disk. After a power failure,
- * it has either the old or the new content.
+ * it has either the old or the new content, unless {@link #overwrite} was writing it.
  */
 public final class ChecksummedFile {
   /** A write flushes the content and then the directory. */

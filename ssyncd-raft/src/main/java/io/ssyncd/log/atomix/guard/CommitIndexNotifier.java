@@ -30,7 +30,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A busy leader omits these requests, because its next entries carry the commit index. The
  * exceptions are a follower that waits for its own proposal, and {@link #setAnnounceEveryCommit}.
- * With the latter, {@link CommitInference} makes most requests unnecessary.
+ * When every commit is announced, {@link CommitInference} makes most requests unnecessary.
  *
  * <p>At most one such request per member is in flight. A failed request is not retried, because the
  * next heartbeat carries the commit index.
@@ -43,6 +43,12 @@ public final class CommitIndexNotifier {
    * exceeds the default commit interval of 20 ms.
    */
   private static final Duration BUSY_INTERVAL = Duration.ofMillis(35);
+
+  /**
+   * How long the flushes overlap again after a term's first commit and after a declined inference.
+   * A promotion waits for several commits, and a follower of an older release always declines.
+   */
+  public static final Duration INFERENCE_PAUSE = Duration.ofSeconds(1);
 
   private final RaftContext context;
   private final BiFunction<MemberId, AppendRequest, CompletableFuture<AppendResponse>> send;
@@ -57,6 +63,7 @@ public final class CommitIndexNotifier {
 
   // The following fields are confined to the Raft thread.
   private long lastCommitNanos = System.nanoTime() - BUSY_INTERVAL.toNanos();
+  private long inferenceResumesNanos = System.nanoTime();
   private long latestCommitTerm;
   private @Nullable Scheduled delayedSend;
 
@@ -83,9 +90,10 @@ public final class CommitIndexNotifier {
    * Returns whether the followers should infer the next commit. That takes two flushes in sequence,
    * which would slow down commits that follow each other within 5 ms. Call it on the Raft thread.
    */
-  boolean prefersInference() {
+  boolean prefersInference(long nowNanos) {
     return announceEveryCommit
-        && System.nanoTime() - lastCommitNanos >= SpareFollowerPacer.RAPID_COMMIT_NANOS;
+        && nowNanos - inferenceResumesNanos >= 0
+        && nowNanos - lastCommitNanos >= SpareFollowerPacer.RAPID_COMMIT_NANOS;
   }
 
   /**
@@ -93,6 +101,7 @@ public final class CommitIndexNotifier {
    * thread.
    */
   void onInferenceDeclined(MemberId follower, long knownCommitIndex) {
+    inferenceResumesNanos = System.nanoTime() + INFERENCE_PAUSE.toNanos();
     sentCommitIndexes.put(follower, knownCommitIndex);
     sendCommitIndexTo(follower::equals);
   }
@@ -105,7 +114,10 @@ public final class CommitIndexNotifier {
     long now = System.nanoTime();
     boolean busy = now - lastCommitNanos < BUSY_INTERVAL.toNanos();
     lastCommitNanos = now;
-    latestCommitTerm = context.getTerm();
+    if (latestCommitTerm != context.getTerm()) {
+      latestCommitTerm = context.getTerm();
+      inferenceResumesNanos = now + INFERENCE_PAUSE.toNanos();
+    }
     if (delayedSend != null) {
       delayedSend.cancel();
       delayedSend = null;

@@ -40,8 +40,9 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Mixed releases.</b> An older follower reads an ordinary request and returns an ordinary
  *       response, so it receives an announcement. An older leader sends only ordinary requests.
  *   <li><b>Lost logs.</b> A wiped or rolled-back leader votes only for logs as long as those that
- *       its peers report. A request of its former process could arrive after that report, so a
- *       request on an older connection counts as an ordinary one.
+ *       its peers report. A request of its former process could arrive after that report. The
+ *       follower would then commit an entry that the former leader has lost and may vote against. A
+ *       request on an older connection therefore counts as an ordinary one.
  *   <li><b>Reads.</b> A follower can apply an entry before the leader does. Read barriers are log
  *       entries, so a barrier that starts afterwards still follows that entry.
  * </ul>

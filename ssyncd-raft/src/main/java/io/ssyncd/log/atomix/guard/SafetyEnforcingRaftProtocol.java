@@ -139,12 +139,12 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
     CommitIndexNotifier notifier = guards.commitIndexNotifier();
     boolean followerCommits =
         CommitInference.isPossible(context, member, request)
-            && notifier.prefersInference()
+            && notifier.prefersInference(System.nanoTime())
             && flushes.timers().peerAllowance().isZero()
             && durability.flushBeforeSending(request.prevLogIndex() + 1);
     notifier.recordSentCommitIndex(member, request.commitIndex() + (followerCommits ? 1 : 0));
     guards.heartbeats().recordAppendSent(member);
-    // An ordinary request precedes the flush, which would compete with it for the CPU.
+    // Send before starting the flush, because both compete for the CPU.
     CompletableFuture<AppendResponse> sent =
         Objects.requireNonNull(catchUp)
             .append(member, followerCommits ? new FlushedAppend.Request(request) : request);

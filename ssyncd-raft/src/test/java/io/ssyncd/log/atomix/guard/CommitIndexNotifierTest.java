@@ -120,6 +120,35 @@ class CommitIndexNotifierTest {
   }
 
   @Test
+  void pausesTheInferenceAfterAnElectionAndAfterAFollowerDeclines() throws Exception {
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      becomeLeader(server);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getCommitIndex() == 1);
+      CommitIndexNotifier notifier =
+          new CommitIndexNotifier(
+              server.context,
+              (member, request) -> CompletableFuture.completedFuture(appendSuccess(1)));
+      notifier.setAnnounceEveryCommit(true);
+      long pauseNanos = CommitIndexNotifier.INFERENCE_PAUSE.toNanos();
+
+      new RaftThreadExecutor(server.context)
+          .runAndWait(
+              () -> {
+                long beforeFirstCommit = System.nanoTime();
+                notifier.onCommit();
+                assertThat(notifier.prefersInference(beforeFirstCommit + pauseNanos - 1)).isFalse();
+                long afterPause = System.nanoTime() + pauseNanos;
+                assertThat(notifier.prefersInference(afterPause)).isTrue();
+
+                notifier.onInferenceDeclined(MemberId.from("A"), 0);
+                assertThat(notifier.prefersInference(afterPause - 1)).isFalse();
+                assertThat(notifier.prefersInference(System.nanoTime() + pauseNanos)).isTrue();
+              },
+              LogCluster.TIMEOUT);
+    }
+  }
+
+  @Test
   void notifiesOnlyTheFollowerThatHasNotInferredTheCommit() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       becomeLeader(server);

@@ -15,6 +15,7 @@ import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.atomix.AtomixLogTest;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
+import io.ssyncd.log.atomix.guard.CommitIndexNotifier;
 import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -114,6 +115,10 @@ public class DurabilityTest {
       leader.log().setAnnounceEveryCommit(true);
       leader.propose("one");
       cluster.awaitConvergence();
+      // A new leader allows no inference at first.
+      await()
+          .during(CommitIndexNotifier.INFERENCE_PAUSE)
+          .until(() -> leader.equals(cluster.leader()));
       HeldDisk disk = disks.get((leaderIsSlow ? leader : follower).name());
 
       disk.hold();
