@@ -17,7 +17,9 @@ home=$(dirname "$(dirname "$(readlink -f "$0")")")
 # make_archive PROGRAM: from a rehearsal of what it does most
 make_archive() {
   classes_of "$1"
-  if archive_is_current; then
+  if archive_is_current \
+    && "$java" -Xshare:on -XX:+VerifySharedSpaces "-XX:SharedArchiveFile=$archive" -XX:+UseG1GC -Xmx512m \
+      -cp "$archived_path" -version >/dev/null 2>&1 9>&-; then
     return
   fi
   work=$(mktemp -d "$home/lib/cds/making.XXXXXX")

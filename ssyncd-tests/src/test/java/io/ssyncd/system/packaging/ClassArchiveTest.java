@@ -195,6 +195,22 @@ class ClassArchiveTest {
     assertProgramsPrintVersion();
   }
 
+  @Test
+  void scriptReplacesOnlyADamagedArchive() throws Exception {
+    List<String> script = List.of("sh", home.resolve("lib/archive.sh").toString());
+    run(script, 0);
+    List<Path> archives = archives().stream().sorted().toList();
+    Path daemonArchive = archives.get(0);
+    Path toolArchive = archives.get(1);
+    FileTime toolArchiveTime = Files.getLastModifiedTime(toolArchive);
+    Files.write(daemonArchive, Arrays.copyOf(Files.readAllBytes(daemonArchive), 1 << 20));
+
+    run(script, 0);
+
+    assertThat(classLoadLogLine("ssyncd", DAEMON_CLASS)).contains("shared objects file");
+    assertThat(Files.getLastModifiedTime(toolArchive)).isEqualTo(toolArchiveTime);
+  }
+
   private void assertProgramsPrintVersion() throws Exception {
     for (String program : List.of("ssyncdctl", "ssyncd")) {
       assertThat(runExpectingExit(builder(program), 0)).as(program).matches("ssyncd \\d\\S+\n");
