@@ -9,6 +9,7 @@ import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import io.ssyncd.log.space.DiskReserve;
@@ -51,6 +52,18 @@ class DiskSpaceTest {
   @AfterEach
   void unmount() throws Exception {
     boolean unused = run("umount", "-l", mountPoint.toString());
+  }
+
+  @Test
+  void namesAFileSystemThatReportsNoSize() throws Exception {
+    Path ramfs = Files.createDirectory(mountPoint.resolve("ramfs"));
+    assertThat(run("mount", "-t", "ramfs", "ramfs", ramfs.toString())).isTrue();
+    FreeSpace space = new FreeSpace(ramfs, MIB);
+
+    assertThat(space.describeFreeAndRequiredSpace(space.measure().freeBytes()))
+        .contains("reports no size");
+    assertThat(new FreeSpace(mountPoint, MIB).describeFreeAndRequiredSpace(0))
+        .contains("has 0 MiB free");
   }
 
   private static boolean run(String... command) throws Exception {

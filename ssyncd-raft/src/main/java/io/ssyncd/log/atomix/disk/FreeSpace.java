@@ -63,6 +63,11 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
   }
 
   public String describeFreeAndRequiredSpace(long freeBytes) {
+    if (freeBytes == 0 && directory.toFile().getTotalSpace() == 0) {
+      return "the file system of "
+          + directory
+          + " is not supported (like ramfs, it reports no size; use another one)";
+    }
     long reserved = Math.min(freeBytes, new DiskReserve(directory).bytes());
     return String.format(
         "the disk of %s has %d MiB free%s, and the required minimum%s is %d MiB",
