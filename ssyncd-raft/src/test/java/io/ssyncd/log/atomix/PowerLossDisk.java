@@ -98,8 +98,14 @@ public final class PowerLossDisk implements LogSyncer.FsyncTarget {
     if (!trackingSyncs) {
       Files.createDirectories(copy);
       trackingSyncs = true;
+      // An ordinary sync would fail while a received snapshot replaces all segments. The member
+      // excludes its own syncs during that time, but not this thread.
+      CopyOnSync operations = new CopyOnSync();
+      for (String name : list(live, LOG)) {
+        operations.syncFile(live.resolve(name));
+      }
+      operations.syncDirectory(live);
       disk.beforeTruncation();
-      disk.sync();
       hasCompleteCopy = true;
     }
   }
