@@ -198,6 +198,21 @@ class RecordMergeTest {
   }
 
   @Test
+  void forwardsAnOldSessionThatArrivesWhileOthersAreBeingQueued() throws Exception {
+    long before = time.runtime().currentTimeMillis() - 60_000;
+    startWithVipOnB();
+    ScriptedEndpoint proxy = cluster.farmEndpoint("b");
+    proxy.putRecord(onBackend("moved", 1, before));
+    cluster.awaitSessionCountOnAll(1);
+
+    proxy.onBackendConflict = () -> proxy.putRecord(session("concurrent", before));
+    proxy.putRecord(onBackend("moved", 2, before + 1000));
+
+    cluster.awaitSessionCountOnAll(2);
+    assertThat(metric("b", "sessions_without_vip")).isZero();
+  }
+
+  @Test
   void restartedStandbyForwardsADeletedSessionOnlyAfterItsNextUse() throws Exception {
     startLedByA();
     time.runFor(Duration.ofSeconds(10));

@@ -63,6 +63,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlock
   /** Whether the source supports standby mode; set it before the feed is opened. */
   volatile boolean supportsStandby;
 
+  volatile Runnable onBackendConflict = () -> {};
+
   volatile Function<SessionRecord, Optional<SessionRecord>> correction = Optional::of;
 
   volatile @Nullable StandbyIntake standby;
@@ -297,6 +299,12 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlock
     events.add("standby");
     standby = to;
     intake = null;
+  }
+
+  @Override
+  public SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
+    onBackendConflict.run();
+    return local;
   }
 
   private void offerNewerRecords(Intake to) {

@@ -277,8 +277,10 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
       }
     }
     long limit = VIP_DETECTION_TIMEOUT.toMillis();
-    int discarded =
-        collected.removeMatching(each -> Math.abs(nowMs - each.usedMs()) > limit).size();
+    // The source's thread may just have added an old but eligible record, which must stay.
+    Predicate<SessionRecord> isOverdue =
+        each -> each.usedMs() > vipUntilMs && Math.abs(nowMs - each.usedMs()) > limit;
+    int discarded = collected.removeMatching(isOverdue).size();
     if (discarded > 0) {
       withoutVip.addAndGet(discarded);
       forwarding = false;
