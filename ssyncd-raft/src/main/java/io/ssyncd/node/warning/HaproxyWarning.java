@@ -73,7 +73,7 @@ public enum HaproxyWarning implements WarningType {
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
       "HAProxy's servers are not compared",
-      "If this persists, set haproxy.admin-socket on all balancers, and run status on each.",
+      "If this persists, set haproxy.admin-socket on all balancers.",
       "A balancer has no working `haproxy.admin-socket`, or runs a release before 1.2.0. `status`"
           + " then cannot tell whether its servers have the same names, addresses and health. That"
           + " balancer also cannot end the hold, or restore server IDs for shared tables.",
