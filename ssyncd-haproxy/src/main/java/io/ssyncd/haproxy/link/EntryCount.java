@@ -48,7 +48,7 @@ final class EntryCount {
   private static final int LOOKUPS_PER_BATCH = 500;
   private static final int MAX_ATTEMPTS = 16;
 
-  /** After a failure with several batches of lookups, this many scans list the table at once. */
+  /** After a failed count with several batches of lookups, this many scans skip the count. */
   private static final int SCANS_WITHOUT_COUNT = 7;
 
   /** The retries delay the listing that finds a deletion, so they must take less time than it. */

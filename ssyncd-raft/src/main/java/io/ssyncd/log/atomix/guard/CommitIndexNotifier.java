@@ -45,7 +45,7 @@ public final class CommitIndexNotifier {
   private static final Duration BUSY_INTERVAL = Duration.ofMillis(35);
 
   /**
-   * How long the flushes overlap again after a term's first commit and after a declined inference.
+   * How long no commit is inferred after a term's first commit, and after a follower has declined.
    * A promotion waits for several commits, and a follower of an older release always declines.
    */
   public static final Duration INFERENCE_PAUSE = Duration.ofSeconds(1);

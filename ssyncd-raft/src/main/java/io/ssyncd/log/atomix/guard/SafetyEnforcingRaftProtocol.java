@@ -144,7 +144,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
             && durability.flushBeforeSending(request.prevLogIndex() + 1);
     notifier.recordSentCommitIndex(member, request.commitIndex() + (followerCommits ? 1 : 0));
     guards.heartbeats().recordAppendSent(member);
-    // Send before starting the flush, because both compete for the CPU.
+    // Send an ordinary request before starting its flush, because both compete for the CPU.
     CompletableFuture<AppendResponse> sent =
         Objects.requireNonNull(catchUp)
             .append(member, followerCommits ? new FlushedAppend.Request(request) : request);
