@@ -184,6 +184,14 @@ public final class RecordCodec {
     return keyPart + valuePart;
   }
 
+  /**
+   * Returns whether {@link #readTimestampMs} always reads the time of last use. The latest of an
+   * xt_recent entry's timestamps can be at any position.
+   */
+  public static boolean hasSingleTimestamp(Kind kind) {
+    return kind != Kind.RECENT;
+  }
+
   /** Reads an encoded record's time of last use; for an xt_recent entry, its last timestamp. */
   public static long readTimestampMs(Kind kind, byte[] from, int offset, int length) {
     boolean endsWithTimestamp = kind == Kind.HTTP || kind == Kind.RECENT;

@@ -3,7 +3,6 @@ package io.ssyncd.table;
 import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.session.Interner;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.packed.PackedMapView;
@@ -99,8 +98,7 @@ final class PackedRecordList extends AbstractList<SessionRecord> implements Used
 
   @Override
   public long[] usedTimesMs() {
-    if (scope.kind() == Kind.RECENT) {
-      // The latest of an entry's timestamps can be at any position.
+    if (!RecordCodec.hasSingleTimestamp(scope.kind())) {
       return stream().mapToLong(SessionRecord::usedMs).toArray();
     }
     long[] times = new long[records.size()];
