@@ -23,7 +23,8 @@ import org.awaitility.Awaitility;
 /**
  * Runs a real Pound 2.8a.15 with its session socket enabled ({@code -s}). Requires root. The
  * environment variable {@code SSYNCD_POUND} names the binary, and poundctl must be in the same
- * directory.
+ * directory. Pound must be built with its supervisor process ({@code -DUPER}), which its CMake
+ * build omits.
  *
  * <p>Pound always creates its session socket in /tmp. Pound therefore runs in a private mount
  * namespace in which the test directory is mounted on /tmp.
@@ -59,7 +60,12 @@ public final class RealPound implements PoundProcess {
     writeConfigFile(farm);
     this.poundctl = poundctl();
     this.process = launch();
-    this.worker = awaitNewListeningWorker(-1);
+    try {
+      this.worker = awaitNewListeningWorker(-1);
+    } catch (RuntimeException e) {
+      close();
+      throw e;
+    }
   }
 
   private PoundctlRunner poundctl() {
@@ -195,7 +201,7 @@ public final class RealPound implements PoundProcess {
 
   /** Waits until Pound has a worker process with a new pid and its sockets exist. */
   private ProcessHandle awaitNewListeningWorker(long previousPid) {
-    return Awaitility.await("a worker of Pound listens")
+    return Awaitility.await("a listening worker of Pound, which must be built with -DUPER")
         .atMost(START_TIMEOUT)
         .pollInterval(Duration.ofMillis(5))
         .until(() -> findReadyNewWorker(previousPid), Optional::isPresent)
