@@ -53,8 +53,14 @@ final class ThroughputBenchmark {
       measureFdatasyncAndLoopbackLatency(round, rounds);
       Optional<UnpackedDistribution> baseline = SystemBench.configuredBaseline();
       if (baseline.isPresent()) {
+        // The releases take turns to go first, because the host's speed drifts.
+        if (i % 2 == 0) {
+          measureRelease("baseline", baseline.get(), round);
+        }
         measureRelease("ssyncd", UnpackedDistribution.currentBuild(), round);
-        measureRelease("baseline", baseline.get(), round);
+        if (i % 2 == 1) {
+          measureRelease("baseline", baseline.get(), round);
+        }
       } else {
         measureSsyncd(round.resolve("ssyncd"));
         if (haproxyInstalled) {
