@@ -118,8 +118,9 @@ public final class PackedMap {
     int found = PackedSegment.find(segment, keyHash, record, keyLength);
     long bytesBefore = bytes;
     if (found < 0) {
-      segments[segmentIndex] =
-          PackedSegment.add(copySegmentIfSharedWithView(segment), keyHash, record, 0, length);
+      setSegment(
+          segmentIndex,
+          PackedSegment.add(copySegmentIfSharedWithView(segment), keyHash, record, 0, length));
       size++;
       bytes += length;
     } else if (PackedSegment.recordEquals(segment, found, record, length)) {
@@ -127,8 +128,9 @@ public final class PackedMap {
     } else {
       int before = PackedSegment.recordLength(segment, found);
       removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), before);
-      segments[segmentIndex] =
-          PackedSegment.replace(copySegmentIfSharedWithView(segment), found, record, length);
+      setSegment(
+          segmentIndex,
+          PackedSegment.replace(copySegmentIfSharedWithView(segment), found, record, length));
       bytes += length - before;
     }
     if (bytes > bytesBefore) {
@@ -137,6 +139,13 @@ public final class PackedMap {
       mergeSegmentIfNeeded();
     }
     return true;
+  }
+
+  /** Storing even the same reference makes the garbage collector scan that part of the array. */
+  private void setSegment(int index, byte[] segment) {
+    if (segments[index] != segment) {
+      segments[index] = segment;
+    }
   }
 
   /** Returns the hash of the key with which the array starts. */
@@ -189,7 +198,7 @@ public final class PackedMap {
     }
     int length = PackedSegment.recordLength(segment, found);
     removalListener.onRemoved(segment, PackedSegment.recordOffset(segment, found), length);
-    segments[segmentIndex] = PackedSegment.remove(copySegmentIfSharedWithView(segment), found);
+    setSegment(segmentIndex, PackedSegment.remove(copySegmentIfSharedWithView(segment), found));
     size--;
     bytes -= length;
     mergeSegmentIfNeeded();
