@@ -51,7 +51,12 @@ final class AgeOrder {
     for (int i = 0; i < oldestFirst.length; i++) {
       groups[oldestFirst[i]] = (byte) (i / groupSize);
     }
-    return sortStably(indexes(groups.length), groups);
+    return sortedIndexes(groups);
+  }
+
+  /** Returns the indexes of {@code keys}, sorted stably by their unsigned key. */
+  static int[] sortedIndexes(byte[] keys) {
+    return sortStably(indexes(keys.length), keys);
   }
 
   /**

@@ -39,6 +39,11 @@ final class StickTableWrite {
   private static final int ENTRIES_PER_CHUNK = 1024;
 
   /**
+   * A larger batch would save HAProxy more time, but its decoded records exceed the CPU's cache.
+   */
+  private static final int RECORDS_PER_SORTED_BATCH = 2048;
+
+  /**
    * The parameters that all tables of a write share.
    *
    * @param preferLocal whether HAProxy's version of an entry wins if the times are too close to
@@ -167,19 +172,18 @@ final class StickTableWrite {
     records = state.records(scope);
     oldestFirst = AgeOrder.oldestFirst(UsedTimes.of(records), context.config().nowMs());
     int count = oldestFirst.length;
-    int sizeLimit = haproxy.tables().sizeLimit(scope);
-    int firstThatFits = count - sizeLimit;
-    int[] order = chooseOrder();
-    for (int i = 0; i < count; i++) {
-      step();
-      int index = order[i];
-      if (write(records.get(index), i >= firstThatFits)) {
-        (i >= firstThatFits ? sent : skipped).set(index);
-        if (i == Math.max(0, firstThatFits) + ENTRIES_PER_CHUNK) {
-          // The first chunk has shown how large the entries are.
-          haproxy.tables().mirror(scope).reserve(Math.min(count, sizeLimit));
-        }
-      }
+    if (count <= AgeOrder.MAX_RECORDS_FOR_EXACT_ORDER
+        || !hasRoomFor(Math.max(count, haproxy.entryCount(scope)))) {
+      writeInOrder(oldestFirst, KeyOrder.NONE);
+    } else {
+      // Age groups are faster, and suffice for a large table that has room. The replica is ordered
+      // by hash, so its first records are a random sample.
+      int[] order = AgeOrder.inGroups(oldestFirst);
+      writeInOrder(
+          haproxy.tables().isResumingRefill()
+              ? AgeOrder.resumeAt(Math.min(count, haproxy.entryCount(scope)), order)
+              : order,
+          new KeyOrder(records.subList(0, RECORDS_PER_SORTED_BATCH)));
     }
     eraseAllDeleted(changedKeys);
     while (localKeys.hasNext()) {
@@ -188,20 +192,29 @@ final class StickTableWrite {
     }
   }
 
-  /**
-   * Returns the records' indexes in the order in which to write them. Age groups are faster, and
-   * suffice for a large table that has room.
-   */
-  private int[] chooseOrder() {
-    int count = oldestFirst.length;
-    if (count <= AgeOrder.MAX_RECORDS_FOR_EXACT_ORDER
-        || !hasRoomFor(Math.max(count, haproxy.entryCount(scope)))) {
-      return oldestFirst;
+  /** Writes the records with the given indexes, batch by batch. */
+  private void writeInOrder(int[] order, KeyOrder withinBatch)
+      throws IOException, InterruptedException, FencedException {
+    int sizeLimit = haproxy.tables().sizeLimit(scope);
+    int firstThatFits = Math.max(0, order.length - sizeLimit);
+    for (int done = 0; done < order.length; ) {
+      int first = done;
+      SessionRecord[] batch =
+          new SessionRecord[Math.min(RECORDS_PER_SORTED_BATCH, order.length - first)];
+      Arrays.setAll(batch, i -> records.get(order[first + i]));
+      for (int i : withinBatch.sort(batch)) {
+        step();
+        boolean fits = first + i >= firstThatFits;
+        if (write(batch[i], fits)) {
+          (fits ? sent : skipped).set(order[first + i]);
+          if (done == firstThatFits + ENTRIES_PER_CHUNK) {
+            // The first chunk has shown how large the entries are.
+            haproxy.tables().mirror(scope).reserve(Math.min(order.length, sizeLimit));
+          }
+        }
+        done++;
+      }
     }
-    int[] order = AgeOrder.inGroups(oldestFirst);
-    return haproxy.tables().isResumingRefill()
-        ? AgeOrder.resumeAt(Math.min(count, haproxy.entryCount(scope)), order)
-        : order;
   }
 
   private boolean hasRoomFor(long entries) {

@@ -23,7 +23,6 @@ public final class PeerEncoder {
 
   private final ByteBuffer pending = ByteBuffer.allocate(BUFFER_BYTES);
   private final ByteBuffer body = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
-  private final ByteBuffer serverField = ByteBuffer.allocate(2 * StickEntryCodec.MAX_SERVER_BYTES);
   private int currentTableId;
 
   /** Returns the unsent bytes, in a buffer that is positioned after them. */
@@ -113,13 +112,14 @@ public final class PeerEncoder {
   }
 
   private void writeServer(Bytes server) {
-    serverField.clear();
-    if (server.length() > 0) {
-      Varint.write(DICTIONARY_SLOT, serverField);
-      StickEntryCodec.writeServer(server, serverField);
+    int length = server.length();
+    if (length == 0) {
+      Varint.write(0, body);
+      return;
     }
-    Varint.write(serverField.position(), body);
-    body.put(serverField.array(), 0, serverField.position());
+    Varint.write(Varint.sizeOfSmall(DICTIONARY_SLOT) + Varint.sizeOfSmall(length) + length, body);
+    Varint.write(DICTIONARY_SLOT, body);
+    StickEntryCodec.writeServer(server, body);
   }
 
   private void select(TableDefinition table) {

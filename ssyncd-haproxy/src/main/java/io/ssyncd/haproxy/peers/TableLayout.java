@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.peers;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.StringJoiner;
@@ -32,6 +33,7 @@ public final class TableLayout {
   /** The part of a table definition that follows the table's name. It is self-delimiting. */
   public final Bytes encoded;
 
+  private final byte[] encodedArray;
   private final int expireMs;
 
   /** One stored data type, whose numbers start at {@code offset} in an entry's values. */
@@ -76,6 +78,7 @@ public final class TableLayout {
       Varint.write(number, to);
     }
     encoded = Bytes.of(to.put(parameters).array(), 0, to.position());
+    encodedArray = encoded.toArray();
   }
 
   private static List<Field> readFields(long bits, ByteBuffer from) {
@@ -97,17 +100,15 @@ public final class TableLayout {
     return List.copyOf(fields);
   }
 
-  /** Skips this layout if the buffer continues with it, and returns whether it did. */
+  /** Skips this layout if the heap buffer continues with it, and returns whether it did. */
   public boolean skipIfNext(ByteBuffer from) {
-    if (from.remaining() < encoded.length()) {
+    int start = from.arrayOffset() + from.position();
+    int length = encodedArray.length;
+    if (from.remaining() < length
+        || !Arrays.equals(from.array(), start, start + length, encodedArray, 0, length)) {
       return false;
     }
-    for (int i = 0, start = from.position(); i < encoded.length(); i++) {
-      if (from.get(start + i) != encoded.at(i)) {
-        return false;
-      }
-    }
-    from.position(from.position() + encoded.length());
+    from.position(from.position() + length);
     return true;
   }
 
@@ -217,7 +218,7 @@ public final class TableLayout {
 
   @Override
   public boolean equals(@Nullable Object other) {
-    return other instanceof TableLayout that && encoded.equals(that.encoded);
+    return this == other || (other instanceof TableLayout that && encoded.equals(that.encoded));
   }
 
   @Override

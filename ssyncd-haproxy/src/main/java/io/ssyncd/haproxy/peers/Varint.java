@@ -12,6 +12,11 @@ public final class Varint {
 
   private Varint() {}
 
+  /** Returns the number of bytes that {@link #write} needs for a value below 2,288. */
+  static int sizeOfSmall(int value) {
+    return value < 240 ? 1 : 2;
+  }
+
   public static void write(long value, ByteBuffer to) {
     if (value >= 0 && value < 240) {
       to.put((byte) value);
