@@ -8,7 +8,9 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.packed.UsedTimes;
 import java.util.AbstractList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -117,23 +119,41 @@ public record ClockAdjustedTableView(
     if (scope.kind().isProxy() || ahead == 0) {
       return held;
     }
-    // The conversion is lazy, because periodic checks read only the size or a few records.
-    return new AbstractList<>() {
-      @Override
-      public SessionRecord get(int index) {
-        return held.get(index).later(-ahead);
-      }
+    return new ShiftedRecords(held, -ahead);
+  }
 
-      @Override
-      public Iterator<SessionRecord> iterator() {
-        return held.stream().map(record -> record.later(-ahead)).iterator();
-      }
+  /** Converts lazily, because periodic checks read only the size or a few records. */
+  private static final class ShiftedRecords extends AbstractList<SessionRecord>
+      implements UsedTimes {
+    private final List<SessionRecord> held;
+    private final long shiftMs;
 
-      @Override
-      public int size() {
-        return held.size();
-      }
-    };
+    ShiftedRecords(List<SessionRecord> held, long shiftMs) {
+      this.held = held;
+      this.shiftMs = shiftMs;
+    }
+
+    @Override
+    public SessionRecord get(int index) {
+      return held.get(index).later(shiftMs);
+    }
+
+    @Override
+    public Iterator<SessionRecord> iterator() {
+      return held.stream().map(record -> record.later(shiftMs)).iterator();
+    }
+
+    @Override
+    public int size() {
+      return held.size();
+    }
+
+    @Override
+    public long[] usedTimesMs() {
+      long[] times = UsedTimes.of(held);
+      Arrays.setAll(times, i -> Math.max(0, times[i] + shiftMs));
+      return times;
+    }
   }
 
   @Override

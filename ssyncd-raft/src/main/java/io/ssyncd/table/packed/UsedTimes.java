@@ -5,7 +5,7 @@ import java.util.List;
 
 /** A list of records that can read their times of last use without decoding the records. */
 public interface UsedTimes {
-  /** Returns each record's {@link SessionRecord#usedMs}, in the order of the list. */
+  /** Returns a new array with each record's {@link SessionRecord#usedMs}, in the list's order. */
   long[] usedTimesMs();
 
   /** Returns the times of last use of any list, and decodes the records only if it must. */

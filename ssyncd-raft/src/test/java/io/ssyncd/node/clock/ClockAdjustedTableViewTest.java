@@ -5,8 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.packed.UsedTimes;
 import java.lang.reflect.Proxy;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.ToLongFunction;
@@ -33,6 +36,31 @@ class ClockAdjustedTableViewTest {
     ToLongFunction<Kind> ahead = kind -> leadersErrorMs - ownErrorMs;
     return new ClockAdjustedTableView(() -> TABLE, ahead, ahead, clock, /* isLastKnown= */ false)
         .clearedOrPurgedAtMs(scope);
+  }
+
+  @Test
+  void convertsTimesOfLastUseWithoutDecodingTheRecords() {
+    class Undecodable extends ArrayList<SessionRecord> implements UsedTimes {
+      private static final long serialVersionUID = 1;
+
+      @Override
+      public long[] usedTimesMs() {
+        return new long[] {NOW_MS, 0};
+      }
+    }
+    TableView table =
+        (TableView)
+            Proxy.newProxyInstance(
+                TableView.class.getClassLoader(),
+                new Class<?>[] {TableView.class},
+                (proxy, method, arguments) -> new Undecodable());
+    ToLongFunction<Kind> ahead = kind -> HOUR_MS;
+    HostClock clock = new HostClock(() -> NOW_MS, () -> 0);
+    TableView view =
+        new ClockAdjustedTableView(() -> table, ahead, ahead, clock, /* isLastKnown= */ false);
+
+    assertThat(UsedTimes.of(view.records(new Scope(Kind.HAPROXY, "shop"))))
+        .containsExactly(NOW_MS - HOUR_MS, 0);
   }
 
   @Test
