@@ -110,10 +110,11 @@ final class EntryCount {
       KeyScan.awaitBarrier(connection);
       int lookups = lookUpInBatches();
       long deadlineMs = nowMs() + MAX_RETRY_MS;
-      boolean needsConfirmation = false;
+      boolean sawShortfall = false;
+      long previous = 0;
       for (int attempt = 0; attempt < MAX_ATTEMPTS && nowMs() <= deadlineMs; attempt++) {
         long difference = compareWithBound();
-        if (difference == 0 && !needsConfirmation) {
+        if (difference == 0 && (!sawShortfall || previous == 0)) {
           doubtful.keySet().stream()
               .filter(key -> mirror.get(key) == null)
               .forEach(tables.unmirrored::add);
@@ -123,7 +124,8 @@ final class EntryCount {
         if (Math.abs(difference) > MAX_DIFFERENCE_TO_RETRY) {
           break;
         }
-        needsConfirmation = difference > 0 || (difference < 0 && needsConfirmation);
+        sawShortfall |= difference > 0;
+        previous = difference;
       }
       if (lookups > LOOKUPS_PER_BATCH) {
         tables.nextCountedScans.put(scope, readNumber + SCANS_WITHOUT_COUNT + 1);

@@ -137,6 +137,14 @@ final class HaproxyModel {
     current().downloads++;
   }
 
+  /** Raises {@code used} by these amounts during the next attempts to count the entries. */
+  void inflateNextCounts(int... amounts) {
+    for (int amount : amounts) {
+      // An attempt reads the backends' statistics before and after the count.
+      current().nextBriefAllocations.addAll(List.of(amount, 0));
+    }
+  }
+
   /** Returns how many single keys the current process has shown on the admin socket. */
   int lookupCount() {
     return current().lookups;

@@ -66,10 +66,12 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
         process.listings++;
         yield showEntries(process.table, process.table.entries());
       }
-      case "show stat -1 2 -1" ->
-          "# pxname,svname,qcur,qmax,scur,smax,slim,stot,\n%s,BACKEND,0,0,%s,0,0,%s,\n"
-              .formatted(
-                  TABLE, process.table.pendingRequests + process.downloads, process.requests);
+      case "show stat -1 2 -1" -> {
+        process.table.briefAllocations =
+            Objects.requireNonNullElse(process.nextBriefAllocations.poll(), 0);
+        yield "# pxname,svname,qcur,qmax,scur,smax,slim,stot,\n%s,BACKEND,0,0,%s,0,0,%s,\n"
+            .formatted(TABLE, process.table.pendingRequests + process.downloads, process.requests);
+      }
       case "get var proc.ssyncd_filled" ->
           process.filled ? "proc.ssyncd_filled: type=sint value=<1>\n" : "Variable not found.\n";
       default -> {
@@ -135,7 +137,7 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
 
   private static String tableHeader(ModelTable table) {
     return "# table: %s, type: string, size:%s, used:%s\n"
-        .formatted(TABLE, table.size, table.used());
+        .formatted(TABLE, table.size, table.used() + table.briefAllocations);
   }
 
   private static String showEntries(ModelTable table, Collection<ModelTable.Entry> entries) {

@@ -3,8 +3,10 @@ package io.ssyncd.haproxy.model;
 import io.ssyncd.haproxy.model.SimulatedSockets.Connection;
 import io.ssyncd.node.runtime.Simulator;
 import java.time.Duration;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -37,6 +39,9 @@ final class ModelProcess {
   int downloads;
   int listings;
   int lookups;
+
+  /** The values that {@link ModelTable#briefAllocations} takes at the next backend statistics. */
+  final Queue<Integer> nextBriefAllocations = new ArrayDeque<>();
 
   /** The variable {@code proc.ssyncd_filled}. */
   boolean filled;

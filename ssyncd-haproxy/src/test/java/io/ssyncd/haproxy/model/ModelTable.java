@@ -40,6 +40,9 @@ final class ModelTable {
   /** The requests that await their response. A stick rule has allocated an entry for each. */
   int pendingRequests;
 
+  /** The entries that threads have allocated for peers' updates, and are about to free. */
+  int briefAllocations;
+
   private final LongSupplier nowMs;
   private final Map<String, Entry> byKey = new TreeMap<>();
   private final NavigableMap<Long, Entry> byUpdate = new TreeMap<>();

@@ -420,6 +420,17 @@ class SimulatedEndpointTest {
   }
 
   @Test
+  void findsADeletionThatBriefAllocationsMaskInSomeCounts() throws Exception {
+    Site.Balancer leader = leaderThatSkipsListings();
+
+    leader.haproxy.command("clear table shop key client7");
+    leader.haproxy.inflateNextCounts(0, 1, 2, 1);
+    site.simulator.runFor(SCAN_INTERVAL);
+
+    assertThat(site.recordCount()).isEqualTo(5999);
+  }
+
+  @Test
   void stopsLookingUpExpiredKeysWhileADownloadPreventsAMatch() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
     leader.haproxy.startDownload();
