@@ -47,8 +47,8 @@ import picocli.CommandLine.Spec;
       "Exit codes: status and health exit with 0 if healthy, 1 if degraded, 2 without",
       "a quorum, 3 if the daemon is not running, and 4 if the state is unknown. Other",
       "commands exit with 0 on success, 64 on wrong usage, 65 if refused, 69 if the",
-      "daemon is not running, 75 if you should retry later, and 77 if permission is",
-      "denied."
+      "daemon is not running, 75 if you should retry later, 77 if permission is",
+      "denied, and 78 if the configuration is invalid or incomplete."
     })
 public final class Main implements Runnable, CliContext.Provider {
   @Option(
