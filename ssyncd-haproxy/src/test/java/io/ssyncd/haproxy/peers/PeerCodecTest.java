@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.peers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueRecord;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
@@ -11,6 +12,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class PeerCodecTest {
   private static DecodedStream decode(String hex) {
@@ -43,6 +45,20 @@ class PeerCodecTest {
 
     assertThat(HexFormat.of().formatHex(DecodedStream.encode(StickEntryCodec.decode(record, null))))
         .isEqualTo(DecodedStream.SHOP + "0a850f00000000000003e801780003010161");
+  }
+
+  /** The lengths of the name and of its field each need a second byte from 240 on. */
+  @ParameterizedTest
+  @ValueSource(ints = {237, 238, 239, 240, StickEntryCodec.MAX_SERVER_BYTES})
+  void encodesALongServerName(int length) {
+    StickEntry sample = StickEntryCodec.decode(decode(DecodedStream.SAMPLE).records.get(0), null);
+    Bytes server = Bytes.utf8("s".repeat(length));
+    StickEntry entry = new StickEntry(sample.key(), sample.layout(), 0, server, sample.values);
+
+    DecodedStream echo = new DecodedStream(DecodedStream.encode(entry), 7);
+
+    assertThat(echo.error).isEmpty();
+    assertThat(StickEntryCodec.decode(echo.records.get(0), null).server()).isEqualTo(server);
   }
 
   @Test
