@@ -12,7 +12,7 @@ import java.util.List;
  * because the nodes on their paths are not in the CPU's cache.
  *
  * <p>Comparing keys would cost more than HAProxy saves. A decision tree, built from a sample of the
- * keys, therefore assigns each key to one of 256 buckets by testing eight of its bytes.
+ * keys, therefore assigns each key to one of 256 buckets with eight comparisons of single bytes.
  */
 final class KeyOrder {
   /** Treats all keys as similar, and so keeps the order of each batch. */
