@@ -2,6 +2,7 @@ package io.ssyncd.testkit;
 
 import java.io.EOFException;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
@@ -16,6 +17,7 @@ import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 
@@ -139,12 +141,43 @@ public final class HaproxyProcess implements AutoCloseable {
     return this;
   }
 
-  /** Reloads HAProxy, and waits until the new worker responds. */
+  /** Reloads HAProxy, and waits until only the new worker accepts commands. */
   public void reload() throws IOException {
     long before = workerPid();
     signalReload();
     awaitWorkerOtherThan(before);
     replacedWorker = before;
+    // Both workers share the listener until the old one has handled the master's signal.
+    Awaitility.await("the replaced worker in " + directory + " to close its runtime socket")
+        .atMost(DaemonCluster.TIMEOUT)
+        .pollInterval(Duration.ofMillis(1))
+        .until(() -> !listensForCommands(before));
+  }
+
+  private boolean listensForCommands(long pid) throws IOException {
+    Path process = Path.of("/proc/" + pid);
+    // The columns are the flags, in which 10000 marks a listener, the type, state, inode and path.
+    Pattern listener =
+        Pattern.compile(" 00010000 \\S+ \\S+ +(\\d+) " + Pattern.quote(adminSocket().toString()));
+    try (Stream<Path> descriptors = Files.list(process.resolve("fd"))) {
+      List<String> sockets =
+          listener
+              .matcher(Files.readString(process.resolve("net/unix"), StandardCharsets.ISO_8859_1))
+              .results()
+              .map(row -> "socket:[" + row.group(1) + "]")
+              .toList();
+      return descriptors.map(HaproxyProcess::readDescriptor).anyMatch(sockets::contains);
+    } catch (IOException | UncheckedIOException workerExited) {
+      return false;
+    }
+  }
+
+  private static String readDescriptor(Path link) {
+    try {
+      return Files.readSymbolicLink(link).toString();
+    } catch (IOException closedMeanwhile) {
+      return "";
+    }
   }
 
   /**
