@@ -13,7 +13,25 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Measures what ssyncd costs to run with real HAProxys, beside an earlier release, etcd and plain
- * peers. Each product's cluster starts once. docs/internals/benchmark.md describes the phases.
+ * peers. Each product's cluster starts once.
+ *
+ * <p>The phases are:
+ *
+ * <ul>
+ *   <li>{@code idle}: CPU time, wake-ups, memory and disk writes with the initial entries.
+ *   <li>{@code busy}: the same at 200 new entries a second. The products take turns, because
+ *       together they would saturate two cores.
+ *   <li>{@code slow}: the same at 20 new entries a second, for all products together.
+ *   <li>{@code disk}: one long round at each of those rates, for all products together.
+ *   <li>{@code lag}: the time from a response until both standbys' HAProxys have the entry.
+ *   <li>{@code ingest}: new entries a second. Each round adds an equal share of the final size.
+ *   <li>{@code refill}: the rate at which a standby's restarted HAProxy receives the full table.
+ *   <li>{@code loss}, only on request: the loss window, in another cluster with simulated Pounds.
+ * </ul>
+ *
+ * <p>The output's {@code summary} has the medians, and {@code summaryOfMeans} also reflects rare
+ * work. The run fails after an election, if a load falls behind, or if any HAProxy ends with other
+ * keys or servers than the leader's.
  *
  * <p>Results are named {@code PRODUCT.PHASE.FIELD}, such as {@code ssyncd.busy.leaderCpuPercent}.
  * {@link UsageWindow} describes most fields, and {@link CostSummary} the ratios. The others are:

@@ -25,6 +25,10 @@ import org.slf4j.LoggerFactory;
  * Runs 30 minutes of traffic with a fault every 30 seconds. No committed session may be lost,
  * commits may not stall, and resource usage may not grow.
  *
+ * <p>One leader may commit nothing for at most 1 s. A separate Pound creates 20 sessions a second,
+ * because expiry sweeps and throttled refreshes can leave the main farm with nothing to commit for
+ * seconds.
+ *
  * <p>{@code ssyncd.soak.minutes} sets the duration. {@code ssyncd.seed} repeats the sequence of
  * faults, but not the election results. The statistics appear in the test's output.
  */
