@@ -22,8 +22,10 @@
  *   <li>{@code status}: status, warnings and the member status message
  * </ul>
  *
- * <p>{@code lifecycle} orders their start-up, events and shutdown. All parts share {@code runtime},
- * which supplies clocks, threads and random IDs, and {@code base}.
+ * <p>The class behind a part's interface, such as {@code HealthPart} for {@code Health}, also
+ * handles the events, which only {@code lifecycle} may deliver. That package orders the parts'
+ * start-up, events and shutdown. All parts share {@code runtime}, which supplies clocks, threads
+ * and random IDs, and {@code base}.
  *
  * <p>All promotion and feed state is confined to the thread {@code ssyncd-node-NAME}, which never
  * blocks. Each part's package names its other threads. The Raft log's threads apply entries, record

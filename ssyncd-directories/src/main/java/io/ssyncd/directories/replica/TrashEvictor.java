@@ -32,7 +32,10 @@ final class TrashEvictor {
   private static final long MAX_PAUSE_MS = TimeUnit.HOURS.toMillis(1);
   private static final long LOG_INTERVAL_MS = TimeUnit.HOURS.toMillis(1);
 
-  /** The order in which files are dropped. Within a group, the oldest goes first. */
+  /**
+   * The order in which files are dropped. Within a group, the oldest goes first. One file that
+   * changes often must not push out the only copy of a deleted one.
+   */
   private enum Group {
     /** The trash has a newer version of the same path. */
     REPEATED,

@@ -28,6 +28,15 @@
  * <p>A renamed file's tombstone precedes its new row. The receiver moves the file to the trash and
  * from there to its new path, so it copies nothing.
  *
+ * <p>A short-lived file's tombstone goes once every listed member has it, because temporary files
+ * would exhaust the limit on paths.
+ *
+ * <p>Members tell each other the age of their unpublished changes, because a receiver cannot see a
+ * backlog that is not yet in an index. After a start, the downtime counts until the scan ends.
+ *
+ * <p>A joining member's unknown path brings back its deleted directory, because it may be an upload
+ * that was never sent. It never displaces a file.
+ *
  * <h2>Mixed releases</h2>
  *
  * <p>Release 1.2.0 can open this release's index, because new fields follow the old ones in the

@@ -19,6 +19,11 @@ import org.jspecify.annotations.Nullable;
  * overlap in time. A loss ends with its window, with a use of the entry on this balancer, and with
  * the connection, so a restart never counts.
  *
+ * <p>The window is {@link #WINDOW_MS} plus two check intervals, because a script reaches the
+ * balancers one after another, and their checks are not synchronised. A table may have evicted
+ * entries if its size is unknown, or if it was 90% full since the previous check. The deletion
+ * names the record's last use, so that it fails if a new ban is committed first.
+ *
  * <p>The entry stays absent from HAProxy meanwhile. If it were restored at once, a request of the
  * banned client would look the same as a new ban.
  */

@@ -32,7 +32,15 @@ import org.slf4j.LoggerFactory;
  * full read. If the list does not match the mirrors, a full read decides instead. Runs on a thread
  * of its own.
  *
- * <p>A table is not listed if its {@link EntryCount} proves that it has lost nothing.
+ * <p>A table is not listed if its {@link EntryCount} proves that it has lost nothing. It is still
+ * listed at every 64th scan, after a full read, and in these cases:
+ *
+ * <ul>
+ *   <li>The table is summed or small, or its {@code peers} section has plain peers.
+ *   <li>Too many keys would need a lookup, or one of them has no safe form as an argument.
+ *   <li>A recent count looked up many keys and found no match.
+ *   <li>A reload's transfer is outstanding, or cleared entries are pending in active-active mode.
+ * </ul>
  *
  * <p>It applies from 5,000 entries. Full reads then run only at a promotion, a reload, a handover
  * and {@code ssyncdctl write}, and after an overdue transfer. A new leader with more than 20,000

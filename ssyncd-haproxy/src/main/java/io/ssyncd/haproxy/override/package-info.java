@@ -3,8 +3,9 @@
  * package is internal; see docs/internals/design/overrides.md. Text from HAProxy is ISO-8859-1, so
  * that each character is one byte. Map contents are secret, and appear in no message.
  *
- * <p>One thread for each record kind reads and writes. The node's promotion, standby sync and hold
- * wait for that thread. It compares three values:
+ * <p>One thread for each record kind reads and writes, because a read that overlapped a write would
+ * mistake it for an operator's change. The node's promotion, standby sync and hold wait for that
+ * thread. It compares three values:
  *
  * <ul>
  *   <li>Configured ({@code ServerStates}, {@code MapFile}): {@code show servers state} has the
@@ -46,6 +47,10 @@
  * the balancers with the old files. Keeping it would revive it after a later rollback. A balancer
  * also lists itself if the changed server or entry is gone there; see {@code
  * RuntimeState.Relevance}.
+ *
+ * <p>A backend that would lose most of its servers takes back those that another balancer has
+ * already replaced. HAProxy does not show a command that changes nothing, so ssyncd cannot tell
+ * whether a script has reached this balancer yet.
  *
  * <h2>Order and text</h2>
  *

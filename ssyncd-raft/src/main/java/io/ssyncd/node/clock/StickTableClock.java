@@ -19,6 +19,34 @@ import org.jspecify.annotations.Nullable;
 /**
  * The clock of the replicated stick entries, which ignores the steps of every wall clock. Followers
  * copy it from the leader, and a starting member from any member that knows it. Thread-safe.
+ *
+ * <p>Each daemon dates its local entries by the monotonic clock. The leader publishes the shared
+ * clock as an offset from its wall clock. A new leader keeps that clock if its own differs by 2 s
+ * or more, unless more members agree with its own. Otherwise it converts the entries like kernel
+ * records.
+ *
+ * <h2>Conversions after a step</h2>
+ *
+ * <ul>
+ *   <li>If most wall clocks are stepped, the leader repeats its promotion 10 s later to convert the
+ *       entries.
+ *   <li>Proposed and forwarded entries wait for that conversion, and then for up to 6 s until their
+ *       sender has copied the new clock.
+ *   <li>A standby neither writes nor forwards stick entries from the start of that promotion until
+ *       it has copied the clock, because it cannot compare their times. It waits at most 30 s for
+ *       the first converted entries, and 5 min in all.
+ *   <li>A leader that gets the VIP later than that repeats its promotion first, unless a member of
+ *       1.2.0 requires the conversion at once.
+ *   <li>If a leader dies while it sets entries back, the next one sets back only those that lie in
+ *       the future. The other entries can expire late by the size of the step.
+ * </ul>
+ *
+ * <h2>After all daemons were down</h2>
+ *
+ * <p>The clock starts from the median of the reachable members' clocks. The one in {@link
+ * StickTableClockFile} applies while a restarted daemon is alone, and breaks a tie between the wall
+ * clocks. If a majority of the members has saved the same clock, it prevails over all wall clocks,
+ * and the leader converts the entries.
  */
 public final class StickTableClock {
   /** The kind of the records that use this clock. */

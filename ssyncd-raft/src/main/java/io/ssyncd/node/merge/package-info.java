@@ -23,6 +23,9 @@
  * serving clients that have a stale ARP entry. With {@code http.adopt = never}, a follower forwards
  * no Pound sessions.
  *
+ * <p>A restarted daemon has lost its queue and cannot tell where the VIP was, so it forwards the
+ * records that were used since it was last up to date.
+ *
  * <p>A leader that runs ssyncd 1.0.0 rejects forwarded records, which then stay in the follower's
  * queue.
  *

@@ -19,6 +19,10 @@
  *       local element expires later than the replicated one, the daemon does not overwrite it,
  *       because the client has reached this balancer more recently.
  * </ul>
+ *
+ * <p>A leader without the VIP refills a map that was flushed. It can miss the flush of a map whose
+ * elements its own clients created, so it writes all records again, in the background, when the VIP
+ * returns.
  */
 @NullMarked
 package io.ssyncd.source.nft;

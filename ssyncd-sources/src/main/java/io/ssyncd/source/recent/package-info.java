@@ -22,6 +22,10 @@
  * open: reads from it fail once the kernel has destroyed the table. Comparing inode numbers would
  * not work, because the kernel reuses them.
  *
+ * <p><b>Flushed tables.</b> A leader without the VIP refills a table that was flushed. When the VIP
+ * arrives, the first scan restores the missing entries instead of deleting them, unless the table
+ * is full and has evicted them.
+ *
  * <p><b>Deletions.</b> Members remember the last 65,536 deletions, so that a former leader that
  * rejoins does not replicate deleted entries that are still in its kernel. A deletion takes about
  * 0.2 s to replicate. If the leader dies or the table is re-created within that time, the deleted

@@ -25,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * it reads. The caller syncs the files. Confined to the Raft thread, unless a method says
  * otherwise.
  *
+ * <p>Segments are not memory-mapped, so a truncated file causes an I/O error instead of a crash.
+ *
  * <p>All bytes after the last entry are zero, because a discarded entry would otherwise be read as
  * valid if a new one ended exactly where it begins. Zeros are also written ahead of the last entry,
  * so that a sync need not allocate blocks.

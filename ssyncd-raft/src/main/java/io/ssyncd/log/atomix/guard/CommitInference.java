@@ -18,6 +18,10 @@ import org.jspecify.annotations.Nullable;
  * commit. The leader flushes the entry first, and says so in its request. If two voters are a
  * quorum, the follower's own flush then commits the entry.
  *
+ * <p>The leader waits at most 5 ms for its flush, which adds to the standbys' lag. Besides the
+ * cases below, it announces the commit of an entry above 32 KiB, commits that follow each other
+ * within 5 ms, and those in the first second of a term, so that a promotion is not delayed.
+ *
  * <h2>Safety</h2>
  *
  * <p>The follower applies the leader's own rule: an entry is committed once a majority has stored

@@ -22,7 +22,9 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Requests are accepted from the members in the local list. A member that missed membership
  * changes also accepts those in the newest list that a peer of its cluster has reported, because
- * one of them may have to lead. A removed member only has older lists that contain it.
+ * one of them may have to lead. A member without a quorum asks its peers for those lists, and votes
+ * for their members even if its Raft configuration lacks them. A removed member only has older
+ * lists that contain it.
  *
  * <p>Requests may also be sent to the configured members, to ask for their lists, and to the member
  * that was removed last. Its vote counts until the leader has changed the Raft configuration too.
