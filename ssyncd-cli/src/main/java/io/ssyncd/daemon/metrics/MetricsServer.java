@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.metrics;
 
 import io.prometheus.metrics.exporter.httpserver.HTTPServer;
+import io.prometheus.metrics.exporter.httpserver.HttpErrorHandlingPolicy;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.ssyncd.daemon.page.ReadyEndpoint;
@@ -18,12 +19,16 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * An HTTP server that serves Prometheus metrics at {@code /metrics}, the balancer's state at {@code
  * /ready}, and the status page at other paths.
  */
 public final class MetricsServer implements AutoCloseable {
+  private static final Logger log = LoggerFactory.getLogger(MetricsServer.class);
+
   /**
    * The HTTP server has two more threads than the status page may occupy, so that stalled browsers
    * cannot block Prometheus scrapes.
@@ -70,10 +75,22 @@ public final class MetricsServer implements AutoCloseable {
             .port(listen.getPort())
             .registry(registry)
             .defaultHandler(new ReadyEndpoint(withdrawalReason, () -> status.get().quorum(), page))
+            .errorHandlingPolicy(
+                HttpErrorHandlingPolicy.builder().errorReporter(MetricsServer::logFailure).build())
             .executorService(createExecutor())
             .buildAndStart();
     this.page = page;
     page.startRecordingChartSamples();
+  }
+
+  private static void logFailure(Exception e) {
+    if (e instanceof IOException) {
+      log.warn(
+          "The metrics could not be sent, probably because the scrape timed out: {}",
+          e.getMessage());
+    } else {
+      log.error("The metrics could not be collected.", e);
+    }
   }
 
   private static ExecutorService createExecutor() {

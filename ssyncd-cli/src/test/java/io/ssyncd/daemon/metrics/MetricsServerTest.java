@@ -1,16 +1,27 @@
 package io.ssyncd.daemon.metrics;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
 import io.ssyncd.daemon.page.StatusPage;
+import io.ssyncd.log.LogFigures;
+import io.ssyncd.node.NodeStatus;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
 class MetricsServerTest {
   @Test
@@ -23,6 +34,42 @@ class MetricsServerTest {
                     .close())
         .isInstanceOf(IOException.class)
         .hasMessageContaining("no-such-host.invalid");
+  }
+
+  @Test
+  void scrapeThatTimesOutLogsOneLine() throws Exception {
+    Logger logger = (Logger) LoggerFactory.getLogger(MetricsServer.class);
+    CompletableFuture<ILoggingEvent> logged = new CompletableFuture<>();
+    AppenderBase<ILoggingEvent> appender =
+        new AppenderBase<>() {
+          @Override
+          protected void append(ILoggingEvent event) {
+            logged.complete(event);
+          }
+        };
+    appender.start();
+    logger.addAppender(appender);
+    CompletableFuture<NodeStatus> status = new CompletableFuture<>();
+    InetAddress loopback = InetAddress.getLoopbackAddress();
+    try (MetricsServer server =
+        new MetricsServer(
+            new InetSocketAddress(loopback, 0),
+            new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
+            Optional::empty,
+            status::join,
+            Map::of,
+            () -> LogFigures.NONE)) {
+      try (Socket scraper = new Socket(loopback, server.port())) {
+        scraper.getOutputStream().write("GET /metrics HTTP/1.0\r\n\r\n".getBytes(US_ASCII));
+      }
+      status.complete(RecordWriteMetricsTest.idleStatus());
+
+      ILoggingEvent event = logged.get(30, TimeUnit.SECONDS);
+      assertThat(event.getFormattedMessage()).contains("timed out").hasLineCount(1);
+      assertThat(event.getThrowableProxy()).isNull();
+    } finally {
+      logger.detachAppender(appender);
+    }
   }
 
   @Test

@@ -113,6 +113,10 @@ class RecordWriteMetricsTest {
     }
   }
 
+  static NodeStatus idleStatus() {
+    return status(new SinkStatus("IDLE", AT, null, List.of(), null, 0, 0));
+  }
+
   private static NodeStatus status(SinkStatus sink) {
     return new NodeStatus(
         "lb1",
