@@ -10,7 +10,7 @@
   <packaging>pom</packaging>
 
   <name>ssyncd</name>
-  <description>Keeps the session persistence of a load-balancer cluster alive when a balancer dies.</description>
+  <description>Replicates HAProxy's stick tables and other sticky sessions between load balancers.</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>

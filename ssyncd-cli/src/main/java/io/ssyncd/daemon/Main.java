@@ -59,8 +59,9 @@ import picocli.CommandLine.Spec;
     },
     commandListHeading = "%nCommands:%n",
     description = {
-      "Replicates sticky sessions, directories and ZFS or btrfs datasets between load balancers, so"
-          + " that they survive a failover.",
+      "Replicates HAProxy's stick tables between load balancers, so that clients keep their servers"
+          + " after a failover. It also replicates the sessions of Pound, nftables and xt_recent,"
+          + " directories, and ZFS or btrfs datasets.",
       ""
     },
     footer = {
@@ -68,7 +69,7 @@ import picocli.CommandLine.Spec;
       "Examples:",
       "  ssyncd --check --config /etc/ssyncd/ssyncd.conf   validate the configuration",
       "  ssyncd --config /etc/ssyncd/ssyncd.conf           run in the foreground",
-      "  ssyncd demo                                       demonstrate a failover",
+      "  ssyncd demo haproxy                               demonstrate a failover",
       "  ssyncd tls init --cluster prod --member lb1 ...   create TLS certificates",
       "  ssyncd -d -M -p 9999                              pair mode: start the master",
       "  ssyncd -d -B -p 9999 -a 10.0.0.1                  pair mode: start the backup",

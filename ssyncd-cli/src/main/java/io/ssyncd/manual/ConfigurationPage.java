@@ -34,8 +34,7 @@ public final class ConfigurationPage {
               + " value.");
 
   static final String EXAMPLE_TITLE =
-      "This file configures lb1, one of three balancers that replicate the sticky sessions of an"
-          + " nftables farm.";
+      "This file configures lb1, one of three balancers that replicate HAProxy's stick tables.";
 
   static final String EXAMPLE =
       """
@@ -53,7 +52,12 @@ public final class ConfigurationPage {
             ca = /etc/ssyncd/ca.crt
           }
         }
-        nft { enabled = true, maps = ["inet shop clients*"] }
+        haproxy {
+          enabled = true
+          peer = /var/lib/haproxy/peers.sock
+          name = haproxy
+          admin-socket = /run/haproxy/admin.sock
+        }
         promotion.vip = ["192.0.2.10"]
       }
       """;

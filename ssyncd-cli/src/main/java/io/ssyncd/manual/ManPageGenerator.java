@@ -112,7 +112,7 @@ public final class ManPageGenerator {
   private String renderDaemonPage(CommandLine line) {
     TroffWriter page = new TroffWriter("ssyncd", 8, date, version);
     page.appendSectionHeading("NAME")
-        .appendText("ssyncd - replicate sticky sessions between load balancers");
+        .appendText("ssyncd - replicate HAProxy stick tables between load balancers");
     page.appendSectionHeading("SYNOPSIS").appendText("ssyncd [OPTION...]");
     page.appendParagraph("ssyncd COMMAND [ARGUMENT...]");
     page.appendSectionHeading("DESCRIPTION");

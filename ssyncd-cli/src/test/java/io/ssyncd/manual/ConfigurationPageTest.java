@@ -26,6 +26,6 @@ class ConfigurationPageTest {
     Settings settings = SettingsFile.parse(withoutTls, "example");
 
     assertThat(settings.node().log().members()).containsOnlyKeys("lb1", "lb2", "lb3");
-    assertThat(settings.values()).containsEntry("nft.enabled", "true");
+    assertThat(settings.values()).containsEntry("haproxy.enabled", "true");
   }
 }

@@ -65,6 +65,11 @@ class PackageFilesTest {
   }
 
   @Test
+  void descriptionNamesHaproxy() throws IOException {
+    assertThat(field(DebianPackage.fromCurrentBuild("ssyncd"), "Description")).contains("HAProxy");
+  }
+
+  @Test
   void configurationFileIsMarkedAsConffile() throws IOException {
     assertThat(DebianPackage.fromCurrentBuild("ssyncd").readControlFile("conffiles"))
         .isEqualTo("/etc/ssyncd/ssyncd.conf\n/etc/needrestart/conf.d/ssyncd.conf\n");
