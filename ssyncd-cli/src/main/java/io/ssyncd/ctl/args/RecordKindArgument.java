@@ -28,8 +28,8 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
 
   /** Lists the built-in kinds for the help of an argument. */
   public static final String DESCRIPTION =
-      "http (Pound sessions), recent (xt_recent entries), nft (nftables map elements), haproxy"
-          + " (stick-table entries), ${bundle:overrideDescriptions}.";
+      "haproxy (stick-table entries), http (Pound sessions), recent (xt_recent entries), nft"
+          + " (nftables map elements), ${bundle:overrideDescriptions}.";
 
   private final List<String> completions;
 
@@ -60,6 +60,11 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   @Override
   public Iterator<String> iterator() {
     return completions.iterator();
+  }
+
+  /** Returns whether scripts for the legacy C++ tool may parse the output for this kind. */
+  public static boolean isLegacy(String kind) {
+    return List.of(HTTP, RECENT, NFT).contains(kind);
   }
 
   /**

@@ -30,7 +30,7 @@ import picocli.CommandLine.Parameters;
       "returns 503, which withdraws an active-active balancer.",
       "",
       "Examples:",
-      "  ssyncdctl maintenance on    run before you work on this host's Pound",
+      "  ssyncdctl maintenance on    run before you work on this host's HAProxy",
       "  ssyncdctl maintenance off   let this member serve clients again",
       "",
       "Exit codes: 0 success; 75 no other member took over. The error message gives",

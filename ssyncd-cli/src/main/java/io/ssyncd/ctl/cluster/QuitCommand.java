@@ -25,6 +25,8 @@ public final class QuitCommand extends BaseCommand {
     DaemonExitWaiter.awaitExit(context, response.as(QuitResponse.class));
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
+    } else if (context.isInteractive()) {
+      context.printUtf8("The daemon on this host is shutting down.\n");
     }
     return response.exitCode();
   }

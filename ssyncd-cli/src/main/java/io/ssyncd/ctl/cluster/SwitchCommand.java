@@ -7,6 +7,7 @@ import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
@@ -98,6 +99,11 @@ public final class SwitchCommand extends BaseCommand {
     SwitchResponse handover = response.as(SwitchResponse.class);
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
+    } else if (context.isInteractive() && response.exitCode() == ExitCode.OK) {
+      context.printUtf8(
+          to == TargetRole.MASTER
+              ? "This member is the leader.\n"
+              : "This member is not the leader.\n");
     }
     handover.unchecked().map(TerminalEscaper::escape).ifPresent(context::printNotice);
     if (handover.forced().isPresent()) {

@@ -22,8 +22,8 @@ import picocli.CommandLine.Parameters;
     name = "clear",
     description = {
       "Deletes the replicated records of one kind, farm, table or map.",
-      "Forms: clear http [FARM], clear recent [TABLE], clear nft [FAMILY TABLE MAP], clear haproxy"
-          + " [TABLE], ${bundle:overrideScopeForms.clear}.",
+      "Forms: clear haproxy [TABLE], ${bundle:overrideScopeForms.clear}, clear http [FARM],"
+          + " clear recent [TABLE], clear nft [FAMILY TABLE MAP].",
       "Stick tables, kernel tables and nftables maps are emptied on every running member. Pound"
           + " keeps its own sessions. Clearing overrides restores the configured values. On a"
           + " terminal, the command asks for confirmation first."
@@ -33,8 +33,8 @@ import picocli.CommandLine.Parameters;
       "To delete the records of a single client, use ssyncdctl purge.",
       "",
       "Examples:",
-      "  ssyncdctl clear http shop      delete the sessions of farm shop",
-      "  ssyncdctl clear recent --yes   delete all xt_recent entries without a prompt",
+      "  ssyncdctl clear haproxy shop    empty stick table shop",
+      "  ssyncdctl clear haproxy --yes   empty all stick tables without a prompt",
       "",
       "Exit codes: 0 success; 65 no such farm, table or map; 75 no quorum."
     })

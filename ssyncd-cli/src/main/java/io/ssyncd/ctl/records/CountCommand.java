@@ -16,16 +16,14 @@ import picocli.CommandLine.Parameters;
     name = "count",
     description = {
       "Counts the replicated records by service, table or map.",
-      "Forms: count http [FARM], count recent [TABLE], count nft [FAMILY TABLE MAP], count haproxy"
-          + " [TABLE], ${bundle:overrideScopeForms.count}."
+      "Forms: count haproxy [TABLE], ${bundle:overrideScopeForms.count}, count http [FARM],"
+          + " count recent [TABLE], count nft [FAMILY TABLE MAP]."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl count http        count sessions by farm and service",
-      "  ssyncdctl count http shop   count the sessions of farm shop",
-      "  ssyncdctl count recent      count entries by xt_recent table",
-      "  ssyncdctl count nft         count elements by nftables map",
+      "  ssyncdctl count haproxy        count the entries of each stick table",
+      "  ssyncdctl count haproxy shop   count the entries of stick table shop",
       "",
       "Exit codes: 0 success, even if there are no records; 75 this member was",
       "removed."

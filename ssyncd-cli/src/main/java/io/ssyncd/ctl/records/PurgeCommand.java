@@ -47,7 +47,7 @@ import picocli.CommandLine.Option;
       "  ssyncdctl purge --address 192.0.2.7 --dry-run   count a client's records",
       "  ssyncdctl purge --address 192.0.2.7             erase a client's records",
       "  ssyncdctl purge --key 1a2b3c4d                  erase one session",
-      "  ssyncdctl purge --older-than 30d --scope shop   erase old records of a farm",
+      "  ssyncdctl purge --older-than 30d --scope shop   erase old entries of a table",
       "",
       "Exit codes: 0 no member's files contain the records; 1 no session has that",
       "hidden-... name; 65 ssyncd cannot delete the records from a local table; 75",

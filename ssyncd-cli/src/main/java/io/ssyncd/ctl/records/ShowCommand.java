@@ -22,23 +22,22 @@ import picocli.CommandLine.Parameters;
     name = "show",
     description = {
       "Lists the replicated records, or this member's role.",
-      "Forms: show http [FARM], show recent [TABLE], show nft [FAMILY TABLE MAP], show haproxy"
-          + " [TABLE], ${bundle:overrideScopeForms.show}, show mode."
+      "Forms: show haproxy [TABLE], ${bundle:overrideScopeForms.show}, show http [FARM],"
+          + " show recent [TABLE], show nft [FAMILY TABLE MAP], show mode."
     },
     footer = {
       "",
-      "Pound's BASIC session keys contain passwords, so they are hidden. Keys of",
-      "services that are missing from this host's pound.cfg are hidden too. Control",
+      "Keys that may be secret are hidden: HAProxy's string and binary keys, Pound's",
+      "BASIC keys, and the keys of services that this host's pound.cfg lacks. Control",
       "characters are printed as \\xNN, and -o json gives the exact bytes.",
       "",
       "Listeners and services are numbered from 0, as in this host's Pound. Services",
       "that this Pound lacks are listed last. -o json adds ports and service names.",
       "",
       "Examples:",
-      "  ssyncdctl show http shop               list the sessions of farm shop",
-      "  ssyncdctl show recent                  list all xt_recent entries",
+      "  ssyncdctl show haproxy shop            list the entries of stick table shop",
+      "  ssyncdctl show haproxy --reveal        include secret session keys",
       "  ssyncdctl show nft inet shop clients   list the elements of one map",
-      "  ssyncdctl show http --reveal           include secret session keys",
       "  ssyncdctl show mode                    print master or backup",
       "",
       "Exit codes: 0 success, even if there are no records; 75 this member was",

@@ -2,6 +2,7 @@ package io.ssyncd.ctl.records;
 
 import io.ssyncd.cli.response.RecordResponses.StartStopResponse;
 import io.ssyncd.ctl.args.RecordKindAndFarmArguments;
+import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -17,16 +18,15 @@ import picocli.CommandLine.Mixin;
     name = "start",
     description = {
       "Starts replicating a farm, or all tables or maps of one kind.",
-      "Forms: start http FARM, start recent, start nft, start haproxy,"
-          + " ${bundle:overrideForms.start}.",
+      "Forms: start haproxy, ${bundle:overrideForms.start}, start http FARM, start recent,"
+          + " start nft.",
       "Replication starts for the whole cluster, and stays on after restarts and failovers."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl start http shop   replicate the sessions of farm shop",
-      "  ssyncdctl start recent      replicate the xt_recent tables",
-      "  ssyncdctl start nft         replicate the nftables maps",
+      "  ssyncdctl start haproxy     replicate the stick tables",
+      "  ssyncdctl start http shop   replicate the sessions of Pound's farm shop",
       "",
       "Exit codes: 0 success; 65 no such farm; 75 no quorum."
     })
@@ -52,7 +52,12 @@ public final class StartCommand extends BaseCommand {
     if (feed.isPoundFarm()) {
       return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }
-    return wasStopped ? "" : feed.recordKind() + " sync service is already running";
+    if (!wasStopped) {
+      return feed.recordKind() + " sync service is already running";
+    }
+    return RecordKindArgument.isLegacy(feed.recordKind())
+        ? ""
+        : "starting " + feed.recordKind() + " sync service";
   }
 
   /**

@@ -17,14 +17,15 @@ import picocli.CommandLine.Mixin;
     name = "stop",
     description = {
       "Stops replicating a farm, or all tables or maps of one kind.",
-      "Forms: stop http FARM, stop recent, stop nft, stop haproxy, ${bundle:overrideForms.stop}.",
+      "Forms: stop haproxy, ${bundle:overrideForms.stop}, stop http FARM, stop recent, stop nft.",
       "The cluster keeps the records that it has already replicated.",
-      "Until the farm is shut down, status exits with 1."
+      "Until the proxy is shut down, status exits with 1."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl stop http shop   run before you shut down farm shop",
+      "  ssyncdctl stop haproxy     stop replicating the stick tables",
+      "  ssyncdctl stop http shop   run before you shut down Pound's farm shop",
       "",
       "Exit codes: 0 success; 75 no quorum."
     })

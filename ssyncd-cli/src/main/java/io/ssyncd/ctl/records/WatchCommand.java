@@ -30,9 +30,9 @@ import picocli.CommandLine.Parameters;
       "With -o json, each line is one JSON document. Secret session keys are hidden.",
       "",
       "Examples:",
-      "  ssyncdctl watch --kind http --scope shop   watch one farm",
-      "  ssyncdctl watch 10.0.0.7                   watch one client",
-      "  ssyncdctl watch --op delete --op clear     watch removals only",
+      "  ssyncdctl watch --kind haproxy --scope shop   watch one stick table",
+      "  ssyncdctl watch 10.0.0.7                      watch one client",
+      "  ssyncdctl watch --op delete --op clear        watch removals only",
       "",
       "Exit codes: 0 the limit set with --count was reached; 69 the daemon has",
       "stopped; 75 the output fell behind, or the daemon closed the connection to",
@@ -84,6 +84,9 @@ public final class WatchCommand extends BaseCommand {
     }
     ArrayNode ops = request.putArray("ops");
     operations.forEach(op -> ops.add(op.name().toLowerCase(Locale.ROOT)));
+    if (context.isInteractive()) {
+      context.printNotice("ssyncdctl: Waiting for changes. Press Ctrl-C to stop.");
+    }
     long[] seen = new long[1];
     try {
       return context

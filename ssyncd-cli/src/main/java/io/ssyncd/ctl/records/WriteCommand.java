@@ -23,16 +23,16 @@ import picocli.CommandLine.Parameters;
     description = {
       "Restores the replicated records into this host's proxies and kernel.",
       "The command then reads the records back to verify them.",
-      "Forms: write http [FARM], write recent [TABLE], write nft [FAMILY TABLE MAP], write haproxy"
-          + " [TABLE], ${bundle:overrideScopeForms.write}, write all."
+      "Forms: write haproxy [TABLE], ${bundle:overrideScopeForms.write}, write http [FARM],"
+          + " write recent [TABLE], write nft [FAMILY TABLE MAP], write all."
     },
     footer = {
       "",
       "Examples:",
-      "  ssyncdctl write http --dry-run     show what would change",
-      "  ssyncdctl write all                restore sessions, tables and maps",
-      "  ssyncdctl write http shop          restore the sessions of one farm",
-      "  ssyncdctl write all --last-known   use the local replica without a quorum",
+      "  ssyncdctl write haproxy --dry-run   show what would change",
+      "  ssyncdctl write haproxy shop        restore stick table shop",
+      "  ssyncdctl write all                 restore sessions, tables and maps",
+      "  ssyncdctl write all --last-known    use the local replica without a quorum",
       "",
       "Exit codes: 0 all records are in place; 65 some records were refused, failed",
       "verification or are missing from this member; 75 the cluster or the write",
