@@ -20,7 +20,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "top",
     description = {
-      "Monitors replication rates, lag, record counts and elections.",
+      "Monitors readiness, rates, lag, record counts and elections.",
       "Press q to quit. Without a terminal, or with --once, the command prints one report."
     },
     footer = {

@@ -176,12 +176,16 @@ public final class StatusText {
         .ifPresent(
             rule -> appendLabeledLine("Rule    ", rule + ": " + leadership.why().orElse("")));
     KeepalivedStatus keepalived = status.keepalived();
+    boolean forced = forcesFault(keepalived);
     for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
-      appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue());
+      String note =
+          forced && each.getValue().equals("FAULT") ? ", as intended by the track value below" : "";
+      appendLabeledLine("VRRP    ", "instance " + each.getKey() + " is " + each.getValue() + note);
     }
     if (keepalived.track().isPresent()) {
+      String effect = forced ? " (keeps the VIP off this host): " : ": ";
       appendLabeledLine(
-          "Track   ", keepalived.track().get() + ": " + keepalived.trackWhy().orElse(""));
+          "Track   ", keepalived.track().get() + effect + keepalived.trackWhy().orElse(""));
     }
   }
 
@@ -241,7 +245,7 @@ public final class StatusText {
    * keepalived fault.
    */
   private static String describeKeepalivedFault(KeepalivedStatus keepalived) {
-    if (keepalived.track().orElse(0) <= TRACK_FAULT) {
+    if (forcesFault(keepalived)) {
       return "; ssyncd keeps the VIP off this host: " + keepalived.trackWhy().orElse("");
     }
     for (Map.Entry<String, String> each : keepalived.instances().entrySet()) {
@@ -250,6 +254,10 @@ public final class StatusText {
       }
     }
     return "";
+  }
+
+  private static boolean forcesFault(KeepalivedStatus keepalived) {
+    return keepalived.track().orElse(0) <= TRACK_FAULT;
   }
 
   private boolean isSelf(MemberView member) {

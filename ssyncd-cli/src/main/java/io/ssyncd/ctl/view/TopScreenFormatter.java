@@ -1,6 +1,7 @@
 package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.BalancerSummary;
+import io.ssyncd.cli.ReadinessSummary;
 import io.ssyncd.cli.SessionLocationText;
 import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.FarmOrTable;
@@ -15,6 +16,7 @@ import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.node.warning.WarningGroups;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -97,11 +99,14 @@ public final class TopScreenFormatter {
             + " record changes, "
             + ReplicationRates.formatRate(rates.totalEventsPerSecond())
             + " local events");
-    List<WarningView> warnings = top.warnings();
-    if (!warnings.isEmpty()) {
-      List<String> codes = new ArrayList<>();
-      warnings.forEach(warning -> codes.add(warning.code()));
-      appendLine("Warnings: " + StatusSummary.joinNames(codes.stream().distinct().toList()));
+    List<String> causes =
+        WarningGroups.groupByCause(top.warnings().stream().map(WarningView::toWarning).toList())
+            .stream()
+            .map(group -> WarningGroups.originalCodeOf(group.get(0)))
+            .distinct()
+            .toList();
+    if (!causes.isEmpty()) {
+      appendLine("Warnings: " + StatusSummary.joinNames(causes));
     }
   }
 
@@ -112,10 +117,10 @@ public final class TopScreenFormatter {
     }
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftAlignedColumn("MEMBER", 24),
+            TextGrid.leftAlignedColumn("MEMBER", 17),
             TextGrid.leftAlignedColumn("ROLE", 9),
+            TextGrid.leftAlignedColumn("READINESS", 11),
             TextGrid.leftAlignedColumn("STATE", 9),
-            TextGrid.leftAlignedColumn("UP", 3),
             TextGrid.rightAlignedColumn("APPLIED", 12),
             TextGrid.rightAlignedColumn("LAG", 8),
             TextGrid.rightAlignedColumn("LAG MS", 8));
@@ -125,8 +130,8 @@ public final class TopScreenFormatter {
         grid.addRow(
             member.name(),
             MembersText.roleLabel(member),
+            ReadinessSummary.formatFailoverReadiness(member),
             member.state().orElse("-"),
-            member.reachable() ? "yes" : "NO",
             MembersText.numberOrDash(member.appliedIndex()),
             MembersText.lagOrDash(member, member.lagEntries()),
             MembersText.lagOrDash(member, member.lagMs()));
@@ -228,7 +233,7 @@ public final class TopScreenFormatter {
     }
     TextGrid grid =
         TextGrid.of(
-            TextGrid.leftAlignedColumn("FARM OR MAP", 23),
+            TextGrid.leftAlignedColumn(FarmAndTableStatusText.HEADING, 23),
             TextGrid.leftAlignedColumn("PORT", 5),
             TextGrid.leftAlignedColumn("SERVICE", 16),
             TextGrid.leftAlignedColumn(headingForBackendColumn(backends), 24),

@@ -17,6 +17,7 @@ public final class WarningGroups {
    */
   private static final Set<WarningType> PREVENT_WRITES =
       Set.of(
+          HaproxyWarning.HAPROXY_UNREACHABLE,
           PoundWarning.POUND_UNREACHABLE,
           PoundWarning.POUND_STALLED,
           PoundWarning.POUND_GARBAGE,
@@ -55,12 +56,36 @@ public final class WarningGroups {
   /**
    * Groups warnings by root cause. A root cause is a warning that no other warning causes. Root
    * causes with the same code and advice share a group. Every other warning is appended to the
-   * group of its root cause.
+   * group of its root cause. Each stopped HAProxy has a group of its own.
    *
    * <p>The advice of a group's first warning applies to the whole group. The groups keep the input
    * order of their first warnings.
    */
   public static List<List<Warning>> groupByCause(List<Warning> warnings) {
+    List<List<Warning>> groups = new ArrayList<>();
+    List<Warning> rest = new ArrayList<>(warnings);
+    for (Warning cause : warnings) {
+      if (StoppedHaproxy.isReportedBy(cause)) {
+        List<Warning> group = new ArrayList<>(List.of(cause));
+        group.addAll(StoppedHaproxy.effectsOf(cause, rest));
+        group.forEach(rest::remove);
+        groups.add(group);
+      }
+    }
+    groups.addAll(groupByRootCause(rest));
+    groups.sort(Comparator.comparing(group -> warnings.indexOf(group.get(0))));
+    return List.copyOf(groups);
+  }
+
+  /** Returns a warning's code. For {@code member-fault}, this is the code on the other member. */
+  public static String originalCodeOf(Warning warning) {
+    String reported = WarningField.CAUSE.valueIn(warning);
+    return reported != null && ClusterWarning.MEMBER_FAULT.matches(warning)
+        ? reported
+        : warning.code();
+  }
+
+  private static List<List<Warning>> groupByRootCause(List<Warning> warnings) {
     Map<List<String>, List<Warning>> groups = new LinkedHashMap<>();
     List<Warning> effects = new ArrayList<>();
     for (Warning warning : warnings) {

@@ -306,6 +306,9 @@ class ActiveGuideTest {
       assertNoClientMoved();
       await().until(() -> site.getFromDaemon(leader, "/ready").status() == 503);
       await().untilAsserted(() -> assertThat(ctl(follower, 1, "status")).contains("WITHDRAWN"));
+      daemons
+          .members()
+          .forEach(each -> WarningsOutput.awaitOneGroupForStoppedHaproxy(each, leader));
     } finally {
       site.startHaproxy(leader);
     }

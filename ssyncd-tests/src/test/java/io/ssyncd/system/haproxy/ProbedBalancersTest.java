@@ -1,6 +1,7 @@
 package io.ssyncd.system.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -10,6 +11,7 @@ import io.ssyncd.log.tls.Authority;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.system.haproxy.GuideBalancers.Balancer;
 import io.ssyncd.testkit.BalancerNetwork;
+import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.ExampleHaproxy;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.KeepalivedProcess;
@@ -23,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicInteger;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -64,7 +67,7 @@ class ProbedBalancersTest {
 
   /** The steps share one cluster, because starting it takes longer than most of them. */
   @Test
-  @Timeout(420)
+  @Timeout(480)
   void findsEachFaultAndMovesTheVipOnlyForTheHoldersOwn() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "Network namespaces need root");
     assumeTrue(KeepalivedProcess.isInstalled(), "keepalived is not installed");
@@ -92,6 +95,8 @@ class ProbedBalancersTest {
         standbyBoundToItsOwnAddressOrWithAnotherCertificateIsNamed();
         brokenBackendsMoveNothing();
         holderWithClosedPortHandsOver();
+        healthyStandbyExplainsItsFaultState();
+        stoppedHaproxyCausesOneGroupOfWarnings();
       } finally {
         backends.stop(0);
       }
@@ -160,6 +165,39 @@ class ProbedBalancersTest {
     leader.namespace().run("nft", "flush ruleset");
     awaitAllPassing();
     assertThat(balancers.all()).noneMatch(each -> each.member().hasWarning("follower-traffic"));
+  }
+
+  private void healthyStandbyExplainsItsFaultState() {
+    Awaitility.await()
+        .atMost(DaemonCluster.TIMEOUT)
+        .untilAsserted(
+            () ->
+                assertThat(first.member().runCtl("status", "--verbose").stdout())
+                    .contains(
+                        "is FAULT, as intended by the track value below",
+                        "-254 (keeps the VIP off this host): another member is the leader"));
+  }
+
+  private void stoppedHaproxyCausesOneGroupOfWarnings() throws Exception {
+    leader.haproxy().close();
+    for (Balancer each : balancers.all()) {
+      WarningsOutput.awaitOneGroupForStoppedHaproxy(each.member(), leader.member());
+    }
+    assertThat(first.member().runCtl("top", "--once").stdout())
+        .contains("haproxy-unreachable")
+        .containsPattern(leader.member().name() + " +follower +NOT READY ");
+
+    leader.keepalived().close();
+    for (Balancer each : balancers.all()) {
+      Awaitility.await()
+          .atMost(DaemonCluster.TIMEOUT)
+          .untilAsserted(
+              () ->
+                  assertThat(WarningsOutput.groups(each.member()))
+                      .filteredOn(group -> group.contains("keepalived is not running"))
+                      .singleElement(STRING)
+                      .doesNotContain("haproxy-unreachable"));
+    }
   }
 
   private ExampleHaproxy configure(Balancer host, String certificate, String bindAddress)
