@@ -64,7 +64,7 @@ final class ListeningSocket {
   void followHostName() {
     List<InetAddress> addresses = addressBook.knownAddresses(endpoint);
     InetSocketAddress current = localAddress();
-    if (current != null && addresses.contains(current.getAddress())) {
+    if (current != null && isAmong(current.getAddress(), addresses)) {
       problem = null;
     } else if (!addresses.isEmpty()) {
       ChannelFuture bound = bind(addresses);
@@ -80,6 +80,13 @@ final class ListeningSocket {
                 }
               });
     }
+  }
+
+  /** A dual-stack socket that was bound to 0.0.0.0 reports the address {@code ::}. */
+  private static boolean isAmong(InetAddress bound, List<InetAddress> addresses) {
+    return bound.isAnyLocalAddress()
+        ? addresses.stream().anyMatch(InetAddress::isAnyLocalAddress)
+        : addresses.contains(bound);
   }
 
   private ChannelFuture bind(List<InetAddress> addresses) {
