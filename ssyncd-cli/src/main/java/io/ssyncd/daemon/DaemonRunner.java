@@ -320,6 +320,7 @@ final class DaemonRunner {
               new StatusPage(
                   listen.getHostString(), overview::currentStatus, overview::currentChartValues),
               node::findReasonToWithdraw,
+              node::stalled,
               node::status,
               node::counters,
               node::logFigures,

@@ -4,6 +4,7 @@ import io.prometheus.metrics.exporter.httpserver.HTTPServer;
 import io.prometheus.metrics.exporter.httpserver.HttpErrorHandlingPolicy;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
+import io.ssyncd.daemon.page.LiveEndpoint;
 import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.log.LogFigures;
@@ -12,6 +13,7 @@ import io.ssyncd.node.NodeStatus;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
@@ -24,7 +26,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * An HTTP server that serves Prometheus metrics at {@code /metrics}, the balancer's state at {@code
- * /ready}, and the status page at other paths.
+ * /ready}, the daemon's own state at {@code /live}, and the status page at other paths.
  */
 public final class MetricsServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MetricsServer.class);
@@ -44,6 +46,7 @@ public final class MetricsServer implements AutoCloseable {
    * @param listen the address to bind; port 0 selects a free port
    * @param page handles all non-Prometheus requests, and is closed with this server
    * @param withdrawalReason supplies the result of {@code /ready}
+   * @param stalled supplies the stall time that decides {@code /live}
    * @param counts supplies the Raft log's event counters, by name
    * @param files supplies the Raft log's disk usage
    * @throws IOException if the port is in use, or the address is not local or cannot be resolved
@@ -52,6 +55,7 @@ public final class MetricsServer implements AutoCloseable {
       InetSocketAddress listen,
       StatusPage page,
       Supplier<Optional<String>> withdrawalReason,
+      Supplier<Duration> stalled,
       Supplier<NodeStatus> status,
       Supplier<Map<String, Long>> counts,
       Supplier<LogFigures> files,
@@ -74,7 +78,9 @@ public final class MetricsServer implements AutoCloseable {
             .inetAddress(listen.getAddress())
             .port(listen.getPort())
             .registry(registry)
-            .defaultHandler(new ReadyEndpoint(withdrawalReason, () -> status.get().quorum(), page))
+            .defaultHandler(
+                new ReadyEndpoint(
+                    withdrawalReason, () -> status.get().quorum(), new LiveEndpoint(stalled, page)))
             .errorHandlingPolicy(
                 HttpErrorHandlingPolicy.builder().errorReporter(MetricsServer::logFailure).build())
             .executorService(createExecutor())

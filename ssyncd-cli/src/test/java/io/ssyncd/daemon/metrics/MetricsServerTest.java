@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
+import java.time.Duration;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -30,7 +31,14 @@ class MetricsServerTest {
     StatusPage page = new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of);
     assertThatThrownBy(
             () ->
-                new MetricsServer(unknown, page, Optional::empty, () -> null, Map::of, () -> null)
+                new MetricsServer(
+                        unknown,
+                        page,
+                        Optional::empty,
+                        () -> Duration.ZERO,
+                        () -> null,
+                        Map::of,
+                        () -> null)
                     .close())
         .isInstanceOf(IOException.class)
         .hasMessageContaining("no-such-host.invalid");
@@ -56,6 +64,7 @@ class MetricsServerTest {
             new InetSocketAddress(loopback, 0),
             new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
             Optional::empty,
+            () -> Duration.ZERO,
             status::join,
             Map::of,
             () -> LogFigures.NONE)) {

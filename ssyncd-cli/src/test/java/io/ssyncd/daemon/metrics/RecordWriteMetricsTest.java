@@ -21,6 +21,7 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse.BodyHandlers;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -99,6 +100,7 @@ class RecordWriteMetricsTest {
             new InetSocketAddress(loopback, 0),
             new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
             Optional::empty,
+            () -> Duration.ZERO,
             () -> status,
             Map::of,
             () -> LogFigures.NONE)) {

@@ -10,6 +10,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,6 +29,7 @@ class StatusPageTest {
 
   private StatusPage page;
   private MetricsServer server;
+  private volatile Duration stalled = Duration.ZERO;
 
   @BeforeEach
   void start() throws IOException {
@@ -41,6 +43,7 @@ class StatusPageTest {
             new InetSocketAddress(LOOPBACK, 0),
             page,
             Optional::empty,
+            () -> stalled,
             () -> {
               throw new IllegalStateException("no status in this test");
             },
@@ -63,6 +66,23 @@ class StatusPageTest {
       socket.getOutputStream().write(text.getBytes(StandardCharsets.ISO_8859_1));
       return new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
     }
+  }
+
+  /** This server has no status, so the result cannot depend on the quorum or the proxy. */
+  @Test
+  void liveFailsOnlyWhileTheDaemonHasBeenStuckForLong() throws IOException {
+    stalled = Duration.ofSeconds(20);
+    assertThat(sendRequest("GET /live", "Host: lb1.example.com"))
+        .startsWith("HTTP/1.1 200 ")
+        .endsWith("\r\nlive\n");
+
+    stalled = Duration.ofSeconds(21);
+    assertThat(sendRequest("GET /live", "Host: lb1.example.com"))
+        .startsWith("HTTP/1.1 503 ")
+        .contains("stuck for 21 s");
+
+    stalled = Duration.ZERO;
+    assertThat(sendRequest("GET /live/", "Host: lb1.example.com")).startsWith("HTTP/1.1 200 ");
   }
 
   @Test
