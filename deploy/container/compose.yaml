@@ -1,0 +1,39 @@
+# One balancer of an active-active cluster. Run it on each of three hosts. See docs/guides/containers.md.
+# Neither service depends on the other, so HAProxy starts and serves without the daemon.
+services:
+  haproxy:
+    image: localhost/ssyncd-haproxy
+    container_name: haproxy
+    restart: always
+    read_only: true
+    # On the host's network, the rate limit sees the clients' real addresses.
+    network_mode: host
+    stop_grace_period: 10s
+    volumes:
+      # Mount the directory. A mount of a single file keeps the old contents after an editor replaces the file.
+      - ./haproxy:/etc/haproxy:ro
+      - sockets:/run/haproxy
+
+  ssyncd:
+    image: localhost/ssyncd
+    container_name: ssyncd
+    restart: always
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: [no-new-privileges]
+    # Without this setting, Podman 4.3 sends SIGKILL at once.
+    stop_grace_period: 30s
+    ports:
+      - "7777:7777"
+      # Metrics, the status page, and /ready for HAProxy's section "listen ready".
+      - "127.0.0.1:7780:7780"
+    volumes:
+      # The daemon reads the stick rules and the maps from the paths that HAProxy reports.
+      - ./haproxy:/etc/haproxy:ro
+      - sockets:/run/haproxy:ro
+      - ./ssyncd:/etc/ssyncd:ro
+      - data:/var/lib/ssyncd
+
+volumes:
+  sockets:
+  data:
