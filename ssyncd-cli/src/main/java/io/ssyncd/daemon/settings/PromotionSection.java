@@ -7,6 +7,7 @@ import io.ssyncd.node.NodeConfig.Following;
 import io.ssyncd.node.NodeConfig.Gate;
 import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.NodeConfig.Promotion;
+import io.ssyncd.node.vip.FloatingIp;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.settings.Setting;
@@ -40,6 +41,12 @@ final class PromotionSection {
           Setting.list("vip").map(PromotionSection::parseAddresses),
           "Lists the VIPs that receive client traffic. If this is set, the leader replicates its"
               + " local session changes only while it holds one of these VIPs.");
+  private static final Setting<List<InetAddress>> FLOATING_IP =
+      SETTINGS.add(
+          Setting.list("floating-ip").map(PromotionSection::parseAddresses),
+          "Replaces promotion.vip for addresses that a provider's API moves, and that are"
+              + " configured on every balancer or on none. keepalived must add 169.254.112.1 to its"
+              + " MASTER, and run ssyncd-floating-ip. Set it on all members, including a witness.");
   private static final Setting<Optional<Path>> TRACK_FILE =
       SETTINGS.add(
           Setting.path("track-file", "").optional(),
@@ -100,18 +107,29 @@ final class PromotionSection {
   static Promotion read(ConfigSection promotion) {
     List<Kind> write = WRITE.read(promotion);
     List<InetAddress> vip = VIP.read(promotion);
+    List<InetAddress> floatingIp = FLOATING_IP.read(promotion);
     Optional<Path> trackFile = TRACK_FILE.read(promotion);
+    if (!floatingIp.isEmpty() && (!vip.isEmpty() || trackFile.isEmpty())) {
+      FLOATING_IP.reject(promotion, "requires promotion.track-file, and excludes promotion.vip");
+    }
     Duration deadline = DEADLINE.read(promotion);
     Gate gate = GATE.read(promotion);
     if (gate == Gate.STRICT && trackFile.isEmpty()) {
       GATE.reject(promotion, "is strict, which requires promotion.track-file");
     }
     Following following = readLeaderFollowsVipSettings(promotion);
-    Probes probes = ProbesSection.read(promotion, vip);
+    Probes probes = ProbesSection.read(promotion, floatingIp.isEmpty() ? vip : floatingIp);
     boolean checksKeepalived = CHECK_KEEPALIVED.read(promotion);
     promotion.reportUnknownKeys();
     return new Promotion(
-        write, vip, trackFile, deadline, gate, following, probes, checksKeepalived);
+        write,
+        floatingIp.isEmpty() ? vip : List.of(FloatingIp.MARKER),
+        trackFile,
+        deadline,
+        gate,
+        following,
+        probes,
+        checksKeepalived);
   }
 
   /** Computes the default on each call, because a plug-in can add a kind. */
@@ -150,7 +168,9 @@ final class PromotionSection {
   }
 
   private static boolean watchesVip(KindSettings promotion) {
-    return !VIP.read(promotion).isEmpty() || NOTIFY_FIFO.isSet(promotion);
+    return !VIP.read(promotion).isEmpty()
+        || FLOATING_IP.isSet(promotion)
+        || NOTIFY_FIFO.isSet(promotion);
   }
 
   private static Following readLeaderFollowsVipSettings(ConfigSection promotion) {

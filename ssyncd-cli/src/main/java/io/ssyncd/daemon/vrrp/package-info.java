@@ -1,4 +1,6 @@
-/** Receives VRRP packets through native calls, which the library does not make. */
+/**
+ * Receives VRRP packets and sends raw ones through native calls, which the library does not make.
+ */
 @NullMarked
 package io.ssyncd.daemon.vrrp;
 

@@ -14,6 +14,8 @@ public enum MemberRequest {
    * unknown requests, as it does in 1.0.0.
    */
   COMPARE_REPLICAS(1),
+  /** Asks whether a connection to a static floating IP has arrived. */
+  FIND_CONNECTION(120),
   /** Starts, polls or cancels a verified handover or a drill. */
   RUN_HANDOVER(121),
   /** Observes the successor in a verified handover, and tells it the result. */

@@ -109,6 +109,7 @@ public final class LocalChangeForwardingSwitch {
     }
     long now = runtime.nanoTime();
     if (vip.holdsVip()
+        || vip.hasStaticFloatingIp()
         || vip.becameVrrpMasterWithin(STARTUP_REPORT_WINDOW)
         || local.feed().kind().isHeldByProcess()) {
       neededUntilNanos = now + LINGER.toNanos();

@@ -175,7 +175,7 @@ public final class StandbySyncScheduler implements TableListener {
 
   private void startWriteIfDue(StandbySyncTracker feed, long nowNanos) {
     LocalFeed local = feed.localFeed();
-    feed.onVipObserved(vip.get().mayHoldVip());
+    feed.onVipObserved(vip.get().mayReceiveClients());
     String serving = describeSignsOfClientTraffic(feed, nowNanos);
     String why = local.changeForwardingSwitch().canForwardToLeader() ? null : serving;
     feed.setPauseReason(why);
@@ -270,7 +270,7 @@ public final class StandbySyncScheduler implements TableListener {
     }
     // If this member was the leader a moment ago, it may still have clients, unless the VIP is
     // known to be on another host.
-    return steppedDown.isTolerating(nowNanos) && where.mayHoldVip()
+    return steppedDown.isTolerating(nowNanos) && where.mayReceiveClients()
         ? "this member was the leader a moment ago and may still receive client traffic"
         : null;
   }
@@ -279,7 +279,7 @@ public final class StandbySyncScheduler implements TableListener {
     // The pause after filling a large proxy would leave it without new sessions for minutes.
     boolean fillsProxy = feed.needsInitialProxyWrite();
     boolean mayHaveClients =
-        feed.feed().kind().isProxy() ? proxyMayHaveClients : vip.get().mayHoldVip();
+        feed.feed().kind().isProxy() ? proxyMayHaveClients : vip.get().mayReceiveClients();
     CancellableTask<List<ScopeReport>> write =
         feed.startWrite(
             table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), mayHaveClients);
@@ -399,7 +399,7 @@ public final class StandbySyncScheduler implements TableListener {
     WriteOrder.Fence fence = () -> mayWrite(feed.localFeed());
     boolean written =
         feed.tryWriteWithoutBlocking(
-            vip.get().mayHoldVip()
+            vip.get().mayReceiveClients()
                 ? WriteOrder.ofStandbySyncToLiveProxy(table, scopes, fence)
                 : WriteOrder.ofStandbySync(table, scopes, fence));
     budget.recordUsageWithoutPause(runtime.threadCpuNanos() - cpuNanosBefore, runtime.nanoTime());

@@ -91,7 +91,13 @@ public final class HealthPart implements Health {
     this.cluster = cluster;
     feeds = replication.feeds();
     probes =
-        new ProbeRunner(runtime, config.name(), config.promotion().probes(), context.raft(), host);
+        new ProbeRunner(
+            runtime,
+            config.name(),
+            config.promotion().probes(),
+            context.raft(),
+            host,
+            vip.hasStaticFloatingIp());
     servingRecord =
         new ServingRecord(runtime, config.dataDirectory(), context.threads().persistence());
     probeMonitor =
@@ -106,6 +112,7 @@ public final class HealthPart implements Health {
                 cluster.members()::listMembers,
                 this::localReadiness,
                 () -> vip.isVipLocationKnown() ? vip.holdsVip() : replication.promotion().leads(),
+                () -> cluster.vipMonitor().floatingIp().move().pending(),
                 feeds::isActiveActive,
                 feeds::clientPorts,
                 probed -> feeds.allFeeds().forEach(feed -> feed.setBeingProbed(probed)),
@@ -177,6 +184,7 @@ public final class HealthPart implements Health {
 
   public void register(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
     handlers.put(MemberRequest.RUN_PROBE, probes::answer);
+    handlers.put(MemberRequest.FIND_CONNECTION, probes::findConnection);
   }
 
   public void startTrackFile() {

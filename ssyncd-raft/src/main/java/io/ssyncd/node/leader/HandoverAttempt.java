@@ -15,6 +15,7 @@ import io.ssyncd.node.policy.HandoverVerification;
 import io.ssyncd.node.policy.InterruptionMeter;
 import io.ssyncd.node.probe.ProbeResult;
 import io.ssyncd.node.probe.ProbeRunner;
+import io.ssyncd.node.vip.FloatingIp.Move;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -33,9 +34,9 @@ import org.jspecify.annotations.Nullable;
  * <p>The probes run up to three times beforehand, and one that passes once counts until the command
  * ends. If none counts, only the VIP is checked and no mark is removed. Clients may go unserved for
  * 1.5 s plus the probes' earlier response time, or for 5 s if the origin lacked the VIP or had an
- * outage. A rollback waits up to 5 s for the origin's dataset replicas. An origin that then fails
- * the verification is marked too. An origin that was already marked loses its mark only if every
- * configured probe was verified.
+ * outage, and longer while an API moves the VIP. A rollback waits up to 5 s for the origin's
+ * dataset replicas. An origin that then fails the verification is marked too. An origin that was
+ * already marked loses its mark only if every configured probe was verified.
  *
  * <p>A successor that runs 1.1.0 or older gets 1 s more, and is never marked. If it does not watch
  * the VIP, it counts as the holder once it is promoted and no other member holds the VIP. If such a
@@ -43,6 +44,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class HandoverAttempt {
   private static final long PROBE_INTERVAL = 100;
+
+  /** A probe of a static floating IP makes the balancers list all their connections. */
+  private static final long FLOATING_IP_INTERVAL = 500;
 
   /** A response that takes this much longer than before the handover counts as a failure. */
   private static final long PROBE_PATIENCE = 900;
@@ -84,6 +88,9 @@ final class HandoverAttempt {
   private String prober;
   private VipBaseline.Selection baseline = new VipBaseline.Selection(null, List.of(), 0);
   private boolean wasMarked;
+
+  /** Whether the standby's script has moved a floating IP away from the origin. */
+  private boolean addressMoved;
 
   /** A probe that the baseline lacks may be the very one that marked the origin. */
   private boolean keepsMarkOfOrigin;
@@ -368,17 +375,25 @@ final class HandoverAttempt {
             baseline.probes().stream().map(Probe::name).collect(Collectors.toSet()),
             Math.max(limit, startupTime) + baseline.latency() + (outdated ? STATUS_DELAY : 0),
             run.now());
+    if (to.equals(origin) && !addressMoved) {
+      // While the API is down, a mark would make the origin give up the address that still works.
+      verification.excuseMove();
+    }
     prober = Objects.requireNonNullElse(baseline.bystander(), from);
     long nextRoundAt = run.now();
     HandoverVerification.Verdict verdict;
     do {
       // Rounds overlap, because a lost packet delays its round by a second.
       if (!baseline.probes().isEmpty() && run.now() >= nextRoundAt) {
-        nextRoundAt = run.now() + PROBE_INTERVAL;
+        nextRoundAt =
+            run.now() + (probes.hasStaticFloatingIp() ? FLOATING_IP_INTERVAL : PROBE_INTERVAL);
         sendRound(verification);
       }
       run.pause();
       evaluateEndedRounds(from);
+      Move move = run.observationOf(to).move();
+      addressMoved |= to.equals(standby) && run.holders().contains(to) && move.hasSucceeded();
+      verification.onMove(move.limitMs(), move.pending(), move.failure());
       verdict =
           verification.decide(
               new HandoverVerification.View(
@@ -420,7 +435,8 @@ final class HandoverAttempt {
             its.stream()
                 .filter(ProbeResult::failed)
                 .collect(Collectors.toMap(ProbeResult::probe, ProbeResult::cause));
-        meter.onResult(round.sentAt(), failed.isEmpty());
+        meter.onResult(
+            round.sentAt(), its.stream().allMatch(each -> each.passed() || each.isMisrouted()));
         round.verification().onProbeRound(round.sentAt(), failed, run.now());
       }
     }

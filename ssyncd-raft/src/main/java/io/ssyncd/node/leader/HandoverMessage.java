@@ -35,6 +35,10 @@ final class HandoverMessage {
     return out.toByteArray();
   }
 
+  boolean hasMore() {
+    return in.hasRemaining();
+  }
+
   String text() {
     byte[] bytes = new byte[Short.toUnsignedInt(in.getShort())];
     in.get(bytes);

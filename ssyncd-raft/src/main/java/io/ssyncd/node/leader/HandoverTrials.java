@@ -12,6 +12,7 @@ import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.vip.FloatingIp.Move;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
@@ -51,7 +52,8 @@ record HandoverTrials(
    * @param verifiable whether it draws the VIP as the leader, and can tell that it holds it
    * @param missing describes the records that it lacks as the leader; empty if none
    */
-  record Observation(boolean verifiable, boolean holdsVip, boolean promoted, String missing) {}
+  record Observation(
+      boolean verifiable, boolean holdsVip, boolean promoted, String missing, Move move) {}
 
   /** Handles {@link MemberRequest#TRY_SUCCESSOR}. */
   public CompletableFuture<byte[]> answer(String from, byte[] request) {
@@ -61,7 +63,14 @@ record HandoverTrials(
         .thenApply(
             its ->
                 HandoverMessage.encode(
-                    request[0], its.verifiable(), its.holdsVip(), its.promoted(), its.missing()));
+                    request[0],
+                    its.verifiable(),
+                    its.holdsVip(),
+                    its.promoted(),
+                    its.missing(),
+                    its.move().limitMs(),
+                    its.move().pending(),
+                    its.move().failure()));
   }
 
   /** Returns whether the member takes part in trials, as releases before 1.2.0 do not. */
@@ -82,13 +91,20 @@ record HandoverTrials(
       return raft.ask(
               member, HandoverMessage.encode(MemberRequest.TRY_SUCCESSOR.tag(), step, cause))
           .thenApply(HandoverMessage::new)
-          .thenApply(in -> new Observation(in.flag(), in.flag(), in.flag(), in.text()));
+          .thenApply(
+              in -> new Observation(in.flag(), in.flag(), in.flag(), in.text(), readMove(in)));
     }
     MemberStatusMessage its =
         members.find(member).map(ClusterMemberView.MemberInfo::statusMessage).orElse(null);
     boolean promoted =
         its != null && (its.state() == NodeState.VERIFIED || its.state() == NodeState.INGESTING);
-    return completedFuture(new Observation(true, its != null && its.holdsVip(), promoted, ""));
+    return completedFuture(
+        new Observation(true, its != null && its.holdsVip(), promoted, "", Move.NONE));
+  }
+
+  /** Release 1.2.0 does not send these fields. */
+  private static Move readMove(HandoverMessage in) {
+    return in.hasMore() ? new Move(in.number(), in.flag(), in.text()) : Move.NONE;
   }
 
   private CompletableFuture<Observation> apply(String verifier, Step step, String cause) {
@@ -119,7 +135,8 @@ record HandoverTrials(
         config.promotion().verifiesHandovers(),
         vipMonitor.vipWatch().holdsVip() && !vipMonitor.isKeepalivedUnexpectedlyStopped(),
         local.promoted(),
-        describeMissingRecords(local));
+        describeMissingRecords(local),
+        vipMonitor.floatingIp().move());
   }
 
   private static String describeMissingRecords(Facts.Local local) {

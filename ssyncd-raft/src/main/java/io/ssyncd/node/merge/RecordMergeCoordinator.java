@@ -170,7 +170,7 @@ public final class RecordMergeCoordinator implements TableListener {
     if (mayHaveHeldVipSinceLastTick()) {
       vipLeftNanos = runtime.nanoTime();
     }
-    heldVipAtLastTick = cluster.mayHoldVip();
+    heldVipAtLastTick = cluster.vipMonitor().vipWatch().mayReceiveClients();
     lastTickNanos = runtime.nanoTime();
     // Older records can be compared only with a replica that has caught up.
     boolean caughtUp = cluster.replica().isCaughtUp();
@@ -231,7 +231,7 @@ public final class RecordMergeCoordinator implements TableListener {
   }
 
   private Duration timeSinceThisHostHeldVip() {
-    if (cluster.mayHoldVip() || mayHaveHeldVipSinceLastTick()) {
+    if (cluster.vipMonitor().vipWatch().mayReceiveClients() || mayHaveHeldVipSinceLastTick()) {
       return Duration.ZERO;
     }
     return Duration.ofNanos(runtime.nanoTime() - vipLeftNanos);
@@ -292,7 +292,7 @@ public final class RecordMergeCoordinator implements TableListener {
    * the VIP has arrived.
    */
   private void onLocalRecordQueuedForForwarding() {
-    if (cluster.mayHoldVip()) {
+    if (cluster.vipMonitor().vipWatch().mayReceiveClients()) {
       scheduleForwarding();
     } else if (vipPollScheduled.compareAndSet(false, true)) {
       threads.vipPoller().execute(this::pollVipAndScheduleForwarding);

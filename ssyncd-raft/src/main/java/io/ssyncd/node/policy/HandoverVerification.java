@@ -13,9 +13,16 @@ import org.jspecify.annotations.Nullable;
  * <p>The handover passes when the successor alone holds the VIP, and each probe has passed since
  * then. Waiting costs nothing while clients are served, so a slow keepalived gets the whole time
  * limit. Once clients are not served, the handover fails after the short interruption limit.
+ *
+ * <p>If a provider's API moves the VIP, the move may take the time limit of a call, and the
+ * provider's network gets five more seconds. The move must succeed and the probes must pass. A
+ * rollback needs no move if the address has never left.
  */
 public final class HandoverVerification {
   private static final long NEVER = Long.MAX_VALUE;
+
+  /** A provider's routers can lag behind the response of its API. */
+  private static final long ROUTING_DELAY = 5_000;
 
   /**
    * What the verifying member sees at one moment.
@@ -42,6 +49,10 @@ public final class HandoverVerification {
   private long settledSince = NEVER;
   private long servedAt;
   private boolean probing;
+  private long moveLimit;
+  private boolean needsMove = true;
+  private boolean moving;
+  private String moveFailure = "";
 
   /**
    * @param probes the names of the probes that passed on the VIP before the handover
@@ -86,6 +97,24 @@ public final class HandoverVerification {
     probing = false;
   }
 
+  /**
+   * Records how the successor's script moves a floating IP.
+   *
+   * @param limit the time limit of one call; 0 if there is no script
+   * @param pending whether the move has neither succeeded nor failed yet
+   * @param failure why its calls fail; empty if they do not
+   */
+  public void onMove(long limit, boolean pending, String failure) {
+    moveLimit = limit;
+    moving = pending;
+    moveFailure = failure;
+  }
+
+  /** Records that the floating IP probably still leads to the successor, as in a rollback. */
+  public void excuseMove() {
+    needsMove = false;
+  }
+
   /** Returns the verdict, or null while it is open. */
   public @Nullable Verdict decide(View view, long now) {
     Set<String> holders = view.holders();
@@ -99,26 +128,35 @@ public final class HandoverVerification {
     // At the deadline, a leader takes the VIP even if its promotion is unfinished.
     boolean due = view.promoted() || now - start >= settings.deadline();
     boolean responsible = holds || (due && !holders.contains(predecessor));
-    if (!responsible || (!probing && !holders.isEmpty())) {
+    if (!responsible || (holds && moving) || (!probing && !holders.isEmpty())) {
       servedAt = now;
     }
     if (view.leader() != null && !view.leader().equals(successor)) {
       return new Verdict(
           (holds ? "" : describeVip(holders) + ", and ") + "leadership moved to " + view.leader());
     }
-    if (view.leader() != null && due && settledSince != NEVER && passed.containsAll(probes)) {
+    if (needsMove && settledSince != NEVER && !moveFailure.isEmpty()) {
+      return new Verdict(describeFailure(view));
+    }
+    boolean confirmed = passed.containsAll(probes) && !(needsMove && moving);
+    if (view.leader() != null && due && settledSince != NEVER && confirmed) {
       return new Verdict(null);
     }
+    long limit = maxInterruption + (moveLimit > 0 ? ROUTING_DELAY : 0);
     // Without a reported failure, the prober may only be slow.
-    boolean interrupted =
-        now - servedAt >= maxInterruption && (holders.isEmpty() || !failures.isEmpty());
-    boolean late = now - start >= settings.deadline() + settings.holdDown() + maxInterruption;
+    boolean interrupted = now - servedAt >= limit && (holders.isEmpty() || !failures.isEmpty());
+    boolean late = now - start >= settings.deadline() + settings.holdDown() + moveLimit + limit;
     return interrupted || late ? new Verdict(describeFailure(view)) : null;
   }
 
   private String describeFailure(View view) {
     if (settledSince == NEVER) {
       return describeVip(view.holders());
+    }
+    if (moving || !moveFailure.isEmpty()) {
+      return successor
+          + " could not move the floating IP"
+          + (moving ? " in time" : " (" + moveFailure + ")");
     }
     for (Map.Entry<String, String> failure : failures.entrySet()) {
       if (!passed.contains(failure.getKey())) {

@@ -15,9 +15,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Reads this host's listening sockets and networks from the kernel. It needs no privileges. */
+/** Reads this host's TCP sockets and networks from the kernel. It needs no privileges. */
 final class LocalSockets {
   /** Matches a row of /proc/net/tcp in the state LISTEN, and captures its address and port. */
   private static final Pattern LISTENING =
@@ -39,6 +40,21 @@ final class LocalSockets {
       return bound.isEmpty() ? Listener.NONE : Listener.NOT_ON_VIP;
     }
     return own == null || covers(bound, own) ? Listener.VIP_AND_OWN_ADDRESS : Listener.VIP_ONLY;
+  }
+
+  /** Returns whether a connection is established or half-open. Reads all of a busy host's. */
+  static boolean hasConnection(int localPort, int remotePort) throws IOException {
+    // The states are ESTABLISHED and SYN_RECV.
+    Pattern wanted =
+        Pattern.compile(":%04X [0-9A-F]+:%04X 0[13] ".formatted(localPort, remotePort));
+    for (Path table : List.of(Path.of("/proc/net/tcp"), Path.of("/proc/net/tcp6"))) {
+      try (Stream<String> rows = Files.exists(table) ? Files.lines(table) : Stream.empty()) {
+        if (rows.anyMatch(wanted.asPredicate())) {
+          return true;
+        }
+      }
+    }
+    return false;
   }
 
   /** The kernel does not show IPV6_V6ONLY, so the IPv6 wildcard is taken to cover IPv4. */

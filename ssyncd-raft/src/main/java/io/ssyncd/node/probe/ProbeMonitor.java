@@ -54,12 +54,16 @@ public final class ProbeMonitor implements AutoCloseable {
   /** A prober that notices a timeout this late was stalled, and may have missed the response. */
   private static final Duration MAX_LATENESS = Duration.ofMillis(500);
 
+  /** A passing {@link FloatingIpProbe} is repeated this rarely, because it is expensive. */
+  private static final Duration FLOATING_IP_INTERVAL = Duration.ofMinutes(1);
+
   /**
    * The monitor's view of the rest of the member.
    *
    * @param members all members, including this one
    * @param readiness this member's readiness
-   * @param servesWithoutKnownVip whether clients use this member, for a probe that has no VIP
+   * @param servesWithoutKnownVip whether clients use this member, if no probed address shows that
+   * @param awaitsFloatingIp whether a provider's API has yet to move the VIP to this MASTER
    * @param activeActive whether clients use every balancer, so that no probe needs a VIP
    * @param onBeingProbed told whether changes in this standby's proxies may be caused by probes
    * @param onFailedOnVip receives the cause of a fault that only serving again can rule out
@@ -72,6 +76,7 @@ public final class ProbeMonitor implements AutoCloseable {
       Supplier<List<MemberInfo>> members,
       Supplier<MemberReadiness> readiness,
       BooleanSupplier servesWithoutKnownVip,
+      BooleanSupplier awaitsFloatingIp,
       BooleanSupplier activeActive,
       Supplier<List<ClientPorts>> clientPorts,
       Consumer<Boolean> onBeingProbed,
@@ -190,6 +195,11 @@ public final class ProbeMonitor implements AutoCloseable {
     private final int checksum;
     private final ProbeVerdict verdict = new ProbeVerdict();
     private boolean serving;
+    private boolean probesVip;
+
+    /** When the VIP last passed. With a static floating IP, null unless this member serves. */
+    private @Nullable Long vipPassedNanos;
+
     private int ownRedirectPort;
     private @Nullable InetAddress ownAddress;
     private Listener listener = Listener.UNKNOWN;
@@ -292,7 +302,7 @@ public final class ProbeMonitor implements AutoCloseable {
       List<MemberInfo> members = listOtherMembers();
       running = true;
       publish();
-      String target = serving && probe.vip().isPresent() ? ProbeRunner.VIP : context.self();
+      String target = serving && probesVip ? ProbeRunner.VIP : context.self();
       CompletableFuture<ProbeRound> round =
           prober == null || (listener == Listener.NOT_ON_VIP && !serving)
               ? compare(members)
@@ -312,6 +322,7 @@ public final class ProbeMonitor implements AutoCloseable {
       InetAddress own = findOwnAddress();
       ownAddress = own;
       InetAddress vip = probe.vip().orElse(null);
+      probesVip = vip != null;
       if (vip == null) {
         serving = context.servesWithoutKnownVip().getAsBoolean();
         if (!context.activeActive().getAsBoolean()) {
@@ -320,6 +331,20 @@ public final class ProbeMonitor implements AutoCloseable {
         return;
       }
       try {
+        if (runner.hasStaticFloatingIp()) {
+          serving = context.servesWithoutKnownVip().getAsBoolean();
+          Long passed = serving ? vipPassedNanos : null;
+          vipPassedNanos = passed;
+          probesVip =
+              serving
+                  && (passed == null
+                      || runtime.nanoTime() - passed > FLOATING_IP_INTERVAL.toNanos());
+          // Behind NAT, clients arrive at the host's own address.
+          if (context.host().hasAddress(vip)) {
+            listener = LocalSockets.findListener(vip, own, probe.port());
+          }
+          return;
+        }
         serving = context.host().hasAddress(vip);
         listener = LocalSockets.findListener(vip, own, probe.port());
         if (!serving && own != null && LocalSockets.isOffVipNetwork(own, vip)) {
@@ -346,6 +371,12 @@ public final class ProbeMonitor implements AutoCloseable {
       MemberReadiness own = context.readiness().get();
       if (own.isInMaintenance()) {
         return "the member is in maintenance mode";
+      }
+      if (serving && probesVip && context.awaitsFloatingIp().getAsBoolean()) {
+        return "the provider has yet to move the floating IP";
+      }
+      if (runner.hasStaticFloatingIp() && listener == Listener.VIP_ONLY) {
+        return "its proxy listens only on the floating IP";
       }
       boolean stoppedOnPurpose =
           listener == Listener.NONE
@@ -395,7 +426,9 @@ public final class ProbeMonitor implements AutoCloseable {
 
     private CompletableFuture<ProbeRound> compare(List<MemberInfo> members) {
       List<String> targets = new ArrayList<>(List.of(context.self()));
-      probe.vip().ifPresent(vip -> targets.add(ProbeRunner.VIP));
+      if (probesVip) {
+        targets.add(ProbeRunner.VIP);
+      }
       members.stream()
           .filter(member -> !member.member().witness() && !member.readiness().isInMaintenance())
           .forEach(member -> targets.add(member.name()));
@@ -447,6 +480,7 @@ public final class ProbeMonitor implements AutoCloseable {
     private Duration judge(ProbeRound round) {
       Finding finding = round.finding();
       if (round.passes(ProbeRunner.VIP)) {
+        vipPassedNanos = runtime.nanoTime();
         verdict.onVipPassed();
       }
       verdict.update(finding);

@@ -54,6 +54,11 @@ public record ProbeResult(
     return outcome == Outcome.PASSED;
   }
 
+  /** Returns whether a static floating IP still leads to a balancer that is not the MASTER. */
+  public boolean isMisrouted() {
+    return cause.startsWith(FloatingIpProbe.MISROUTED);
+  }
+
   public boolean failed() {
     return outcome == Outcome.FAILED;
   }

@@ -9,8 +9,10 @@ import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
+import io.ssyncd.node.vip.FloatingIp;
 import io.ssyncd.node.vip.VipWatch;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
@@ -19,6 +21,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Has a member run a probe once, and runs probes for other members. The member that sends a probe
@@ -43,6 +46,7 @@ public final class ProbeRunner implements AutoCloseable {
   private final NodeLoop timers;
   private final ProbeClient client;
   private final ExecutorService threads;
+  private final @Nullable FloatingIpProbe floatingIp;
   private volatile Probes config;
 
   public ProbeRunner(
@@ -50,7 +54,8 @@ public final class ProbeRunner implements AutoCloseable {
       String self,
       Probes config,
       ReplicatedLog raft,
-      VipWatch.HostNetworkState host) {
+      VipWatch.HostNetworkState host,
+      boolean hasStaticFloatingIp) {
     this.runtime = runtime;
     this.self = self;
     this.config = config;
@@ -59,6 +64,13 @@ public final class ProbeRunner implements AutoCloseable {
     this.timers = runtime.newLoop("ssyncd-probe-timer-" + self);
     this.client = new ProbeClient(runtime, timers);
     this.threads = runtime.newPool("ssyncd-probe-" + self, MAX_RUNNING, /* maxQueued= */ 0);
+    this.floatingIp =
+        hasStaticFloatingIp ? new FloatingIpProbe(runtime, self, raft, host, this, client) : null;
+  }
+
+  /** Returns whether a probe of the VIP is a {@link FloatingIpProbe}, which is expensive. */
+  public boolean hasStaticFloatingIp() {
+    return floatingIp != null;
   }
 
   public void reconfigure(Probes next) {
@@ -96,7 +108,7 @@ public final class ProbeRunner implements AutoCloseable {
    */
   CompletableFuture<ProbeResult> run(String prober, Probe probe, String target, Duration timeout) {
     String name = probe.name();
-    var request = new ProbeCodec.Request(name, ProbeCodec.checksum(probe), target, timeout);
+    var request = new ProbeCodec.Request(name, checksumOf(probe), target, timeout);
     CompletableFuture<ProbeResult> result =
         prober.equals(self)
             ? runHere(request)
@@ -111,6 +123,11 @@ public final class ProbeRunner implements AutoCloseable {
         timeout.plus(REPORT_TIMEOUT));
   }
 
+  /** An ordinary probe of a static floating IP would pass wherever that address leads. */
+  private int checksumOf(Probe probe) {
+    return ProbeCodec.checksum(probe) + (floatingIp == null ? 0 : 1);
+  }
+
   /** Handles {@link MemberRequest#RUN_PROBE}. */
   public CompletableFuture<byte[]> answer(String from, byte[] request) {
     return completedFuture(request)
@@ -119,10 +136,24 @@ public final class ProbeRunner implements AutoCloseable {
         .thenApply(ProbeCodec::encode);
   }
 
+  /** Handles {@link MemberRequest#FIND_CONNECTION}. Unlike the other futures, this one can fail. */
+  public CompletableFuture<byte[]> findConnection(String from, byte[] request) {
+    return completedFuture(request)
+        .thenApplyAsync(
+            bytes -> {
+              try {
+                return floatingIp == null ? new byte[1] : floatingIp.answer(bytes);
+              } catch (IOException e) {
+                throw new UncheckedIOException(e);
+              }
+            },
+            threads);
+  }
+
   private CompletableFuture<ProbeResult> runHere(ProbeCodec.Request request) {
     String name = request.probe();
     Probe probe = probes().stream().filter(own -> own.name().equals(name)).findAny().orElse(null);
-    if (probe == null || ProbeCodec.checksum(probe) != request.checksum()) {
+    if (probe == null || checksumOf(probe) != request.checksum()) {
       return completedFuture(
           ProbeResult.notRun(
               name,
@@ -138,7 +169,14 @@ public final class ProbeRunner implements AutoCloseable {
             try {
               String target = request.target();
               InetAddress address = target.equals(VIP) ? vipOf(probe) : addressOf(target, probe);
-              client.run(probe, address, timeout, result::complete);
+              if (floatingIp != null && target.equals(VIP)) {
+                floatingIp.run(probe, address, timeout, result::complete);
+              } else {
+                client.run(probe, address, timeout, result::complete);
+              }
+            } catch (InterruptedException e) {
+              Thread.currentThread().interrupt();
+              result.complete(ProbeResult.notRun(name, self + " is stopping"));
             } catch (IOException | RuntimeException e) {
               result.complete(ProbeResult.notRun(name, ErrorText.describe(e)));
             }
@@ -151,7 +189,7 @@ public final class ProbeRunner implements AutoCloseable {
 
   private InetAddress vipOf(Probe probe) throws IOException {
     InetAddress vip = probe.vip().orElseThrow(() -> new IOException("promotion.vip is not set"));
-    if (host.hasAddress(vip)) {
+    if (host.hasAddress(floatingIp == null ? vip : FloatingIp.MARKER)) {
       // The request would stay on this host, and bypass the network and the firewall.
       throw new IOException(self + " holds the VIP itself");
     }

@@ -151,7 +151,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
           checksProxy |=
               command.contains("/ssyncd-alive'")
                   ? command.contains("'haproxy'")
-                  : !command.isEmpty() || (tracked.values().containsKey("Process") && !isDaemon);
+                  : (!command.isEmpty() && !command.contains("/ssyncd-floating-ip'"))
+                      || (tracked.values().containsKey("Process") && !isDaemon);
           if (tracked.section().equals(TRACK_FILES)) {
             long value = Long.parseLong(tracked.require("Status"));
             files.add(new TrackedFile(tracked.require("File"), weight, value));

@@ -33,6 +33,7 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   private final MemberRuntime runtime;
   private final VipWatch vip;
+  private final FloatingIp floatingIp;
   private final NodeLoop pollLoop;
   private final Runnable onVipMoved;
   private final @Nullable VrrpStateTracker states;
@@ -76,6 +77,7 @@ public final class LocalVipMonitor implements AutoCloseable {
                 runtime, following.notifyFifo().get(), config.name(), this::onNotification)
             : null;
     this.vip = new VipWatch(config.promotion().vip(), host, states);
+    this.floatingIp = new FloatingIp(runtime, host.files(), config);
     this.talksToKeepalived =
         !config.witness() && (readsNotifyFifo || config.promotion().trackFile().isPresent());
     List<InetAddress> addresses = config.promotion().vip();
@@ -188,6 +190,10 @@ public final class LocalVipMonitor implements AutoCloseable {
         : null;
   }
 
+  public FloatingIp floatingIp() {
+    return floatingIp;
+  }
+
   public VipWatch vipWatch() {
     return vip;
   }
@@ -251,9 +257,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     if (fifo != null) {
       fifo.closeIfFifoWasRemovedOrReplaced();
     }
-    if (vip.detectVipLocationChange()) {
-      onVipMoved.run();
-    }
+    locateVip();
     KeepalivedVerdict verdict = keepalivedVerdict();
     if (states != null) {
       states.setVipInstances(verdict == null ? Set.of() : verdict.instances());
@@ -270,13 +274,14 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   /** Like {@link #pollNow}, but checks only the VIP's location, so it may be called often. */
   public CompletableFuture<Void> locateVipNow() {
-    return CompletableFuture.runAsync(
-        () -> {
-          if (vip.detectVipLocationChange()) {
-            onVipMoved.run();
-          }
-        },
-        pollLoop);
+    return CompletableFuture.runAsync(this::locateVip, pollLoop);
+  }
+
+  private void locateVip() {
+    if (vip.detectVipLocationChange()) {
+      onVipMoved.run();
+    }
+    floatingIp.poll(vip.holdsVip());
   }
 
   private void onNotification(VrrpNotification notification) {
@@ -289,6 +294,7 @@ public final class LocalVipMonitor implements AutoCloseable {
   public Stream<Warning> warnings() {
     return Stream.of(
             Optional.ofNullable(vip.warning()),
+            Optional.ofNullable(floatingIp.warning()),
             Optional.ofNullable(fifo == null ? null : fifo.warning()),
             Optional.ofNullable(refusalReason)
                 .map(

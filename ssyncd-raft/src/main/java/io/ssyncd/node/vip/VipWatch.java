@@ -26,6 +26,7 @@ public final class VipWatch {
   private static final Logger log = LoggerFactory.getLogger(VipWatch.class);
 
   private final List<InetAddress> addresses;
+  private final boolean hasStaticFloatingIp;
   private final HostNetworkState host;
   private final @Nullable VrrpStateTracker states;
   private volatile VipPresence location;
@@ -79,6 +80,7 @@ public final class VipWatch {
    */
   VipWatch(List<InetAddress> addresses, HostNetworkState host, @Nullable VrrpStateTracker states) {
     this.addresses = addresses;
+    this.hasStaticFloatingIp = FloatingIp.isStatic(addresses);
     this.host = host;
     this.states = states;
     this.location = addresses.isEmpty() ? VipPresence.UNKNOWN : VipPresence.ELSEWHERE;
@@ -103,6 +105,19 @@ public final class VipWatch {
   /** Returns true unless the VIP is known to be absent from this host. */
   public boolean mayHoldVip() {
     return location != VipPresence.ELSEWHERE;
+  }
+
+  /**
+   * Returns whether clients may create sessions on this host. They reach a standby with a static
+   * floating IP for as long as the provider has not moved that address.
+   */
+  public boolean mayReceiveClients() {
+    return mayHoldVip() || hasStaticFloatingIp;
+  }
+
+  /** Returns whether every balancer keeps the clients' address; see {@link FloatingIp}. */
+  public boolean hasStaticFloatingIp() {
+    return hasStaticFloatingIp;
   }
 
   /** Returns whether this host is known to hold a VIP. */

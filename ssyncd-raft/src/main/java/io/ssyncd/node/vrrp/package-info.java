@@ -1,4 +1,4 @@
-/** The interface through which the daemon supplies VRRP packets. This package is internal. */
+/** The interfaces through which the daemon supplies raw sockets. This package is internal. */
 @NullMarked
 package io.ssyncd.node.vrrp;
 

@@ -46,6 +46,14 @@ public enum VipWarning implements WarningType {
           + " has failed, such as the HTTP check of Pound.",
       "The warning `not-ready` gives the cause. Read keepalived's log on that host, and check"
           + " whether its Pound hangs."),
+  VIP_MOVE_FAILED(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "The floating IP cannot be moved",
+      "On the MASTER, run journalctl -t ssyncd-floating-ip for the cause.",
+      "The script that [moves the floating IP](../guides/clouds.md) has not succeeded within 5 s"
+          + " after this host became MASTER, or its last three calls have failed.",
+      "Correct the script or its credentials. keepalived retries it while the host is MASTER."),
   KEEPALIVED_DIFFERS(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

@@ -11,6 +11,7 @@ class MemberRequestTest {
     assertThat(Arrays.stream(MemberRequest.values()).map(type -> type + " " + (type.tag() & 0xFF)))
         .containsExactly(
             "COMPARE_REPLICAS 1",
+            "FIND_CONNECTION 120",
             "RUN_HANDOVER 121",
             "TRY_SUCCESSOR 122",
             "RUN_PROBE 123",

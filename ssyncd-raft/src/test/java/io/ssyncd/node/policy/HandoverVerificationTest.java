@@ -34,6 +34,59 @@ class HandoverVerificationTest {
   }
 
   @Test
+  void aSlowApiGetsItsTimeLimit() {
+    verification.onMove(30_000, true, "");
+    verification.onProbeRound(100, WEB_FAILS, 200);
+    assertThat(at(29_000, "b")).isNull();
+    verification.onMove(30_000, false, "");
+    assertThat(at(35_000, "b")).isNull();
+    verification.onProbeRound(35_000, Map.of(), 35_100);
+    assertThat(at(35_100, "b")).isEqualTo(PASSED);
+  }
+
+  @Test
+  void anApiThatOnlyClaimsSuccessFailsTheHandover() {
+    verification.onMove(30_000, true, "");
+    assertThat(at(1_000, "b")).isNull();
+    verification.onMove(30_000, false, "");
+    verification.onProbeRound(1_100, WEB_FAILS, 1_200);
+    assertThat(at(7_500, "b").cause()).isEqualTo("probe web failed on the VIP (no response)");
+  }
+
+  @Test
+  void aFailedMoveEndsTheHandoverAtOnce() {
+    verification.onMove(30_000, false, "its script exited with 22");
+    assertThat(at(100, "a")).isNull();
+    assertThat(at(200, "b").cause())
+        .isEqualTo("b could not move the floating IP (its script exited with 22)");
+  }
+
+  @Test
+  void aRollbackNeedsNoApiIfTheAddressHasNotMoved() {
+    verification.excuseMove();
+    verification.onMove(30_000, false, "its script exited with 22");
+    assertThat(at(100, "b")).isNull();
+    verification.onProbeRound(100, Map.of(), 200);
+    assertThat(at(200, "b")).isEqualTo(PASSED);
+
+    verification = withProbes();
+    verification.excuseMove();
+    verification.onMove(30_000, false, "its script exited with 22");
+    assertThat(at(100, "b")).isEqualTo(PASSED);
+  }
+
+  @Test
+  void withoutProbesTheCallDecides() {
+    verification = withProbes();
+    verification.onMove(30_000, true, "");
+    assertThat(at(20_000, "b")).isNull();
+    verification.onMove(30_000, false, "its script exited with 22");
+    assertThat(at(20_100, "b").cause()).contains("could not move the floating IP");
+    verification.onMove(30_000, false, "");
+    assertThat(at(20_200, "b")).isEqualTo(PASSED);
+  }
+
+  @Test
   void aProbeThatThePredecessorMayHaveAnsweredDoesNotCount() {
     assertThat(at(100, "a")).isNull();
     assertThat(at(200, "b")).isNull();

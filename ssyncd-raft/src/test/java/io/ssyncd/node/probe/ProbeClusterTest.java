@@ -334,7 +334,7 @@ class ProbeClusterTest {
     try (ScriptedServer stranger = new ScriptedServer("127.0.9.50", onVip.port());
         ProbeRunner c =
             new ProbeRunner(
-                time.runtime(), "c", probes("/"), cluster.logs.get("c"), address -> false)) {
+                time.runtime(), "c", probes("/"), cluster.logs.get("c"), address -> false, false)) {
       assertThat(time.await(c.run("b", shop, "127.0.9.50", Probe.TIMEOUT)))
           .isEqualTo(ProbeResult.notRun("shop", "127.0.9.50 is not a member"));
       assertThat(stranger.requests).isEmpty();
