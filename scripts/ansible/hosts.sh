@@ -2,25 +2,27 @@
 # All addresses are in network namespaces of this run. The control machine's namespace also has the backends.
 # shellcheck shell=bash
 
-: "${top:?}" "${target:?}" "${work:?}"
+: "${top:?}" "${target:?}" "${work:?}" "${suite:?}"
 net=ansible-drill-$$
 declare -A containers=()
+# The address that clients use.
+vip=10.0.0.100
 backends=
 traffic=
 arrivals=
 
 # Makes a minimal Debian with HAProxy, once. Everything that the role installs comes from a repository in /srv/debs.
 make_debian() {
-  local new=$target/debian.new
-  [ ! -d "$target/debian" ] || return 0
+  local new=$target/$suite.new
+  [ ! -d "$target/$suite" ] || return 0
   rm -rf "$new"
   mmdebstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,procps,openssh-server,python3,haproxy,nftables \
     --customize-hook="chroot \"\$1\" sh -ec 'mkdir -p /srv/debs/partial && apt-get -y -d -o Dir::Cache::Archives=/srv/debs \
       install default-jre-headless keepalived curl openssl conntrack python3-apt'" \
-    --customize-hook="cd \"\$1/srv/debs\" && apt-ftparchive packages . >Packages" bookworm "$new" || return
+    --customize-hook="cd \"\$1/srv/debs\" && apt-ftparchive packages . >Packages" "$suite" "$new" || return
   rm -f "$new"/etc/apt/sources.list.d/*
   echo 'deb [trusted=yes] file:/srv/debs ./' >"$new/etc/apt/sources.list"
-  mv "$new" "$target/debian"
+  mv "$new" "$target/$suite"
 }
 
 on_control() {
@@ -52,6 +54,8 @@ IdentityFile $work/id
 UserKnownHostsFile /dev/null
 StrictHostKeyChecking no
 LogLevel ERROR
+ConnectTimeout 10
+ServerAliveInterval 5
 END
 }
 
@@ -65,7 +69,7 @@ start_hosts() {
   local host root cgroup
   for host; do
     root=$work/$host
-    cp -a "$target/debian" "$root"
+    cp -a "$target/$suite" "$root"
     echo "$host" >"$root/etc/hostname"
     install -D -m 600 "$work/id.pub" "$root/root/.ssh/authorized_keys"
     cp "$work/haproxy.cfg" "$work/ssyncd-wait.lua" "$root/etc/haproxy"
@@ -93,20 +97,28 @@ start_hosts() {
   done
 }
 
+# destroy_host HOST: powers it off without a last packet, and deletes it.
+destroy_host() {
+  local cgroup
+  cgroup=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/$net-$1
+  ip -n "$net" link delete "$1"
+  echo 1 >"$cgroup/cgroup.kill"
+  wait "${containers[$1]}" 2>/dev/null
+  until_true 30 find "$cgroup" -depth -type d -exec rmdir {} +
+  ip netns delete "$net-$1"
+  rm -rf "${work:?}/$1"
+  unset "containers[$1]"
+}
+
 # Powers all hosts off, and keeps their journals in $target.
 stop_hosts() {
-  local host cgroup
+  local host
   stop_traffic
   for host in "${!containers[@]}"; do
     on "$host" 'journalctl -o short-precise' >"$target/$host.journal" 2>&1
-    cgroup=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/$net-$host
-    echo 1 >"$cgroup/cgroup.kill"
-    wait "${containers[$host]}" 2>/dev/null
-    until_true 30 find "$cgroup" -depth -type d -exec rmdir {} +
-    ip -n "$net" link delete "$host"
-    ip netns delete "$net-$host"
-    rm -rf "${work:?}/$host"
-    unset "containers[$host]"
+  done
+  for host in "${!containers[@]}"; do
+    destroy_host "$host"
   done
 }
 
@@ -118,7 +130,8 @@ stop_network() {
 
 # Sends one request for each client on standard input, in a random order, and prints "CLIENT SERVER" for each response.
 request_all() {
-  shuf | sed 's|.*|next\nurl=http://10.0.0.100/\ncookie=SID=&\nmax-time=1\nnoproxy=*|' | tail -n +2 | on_control curl --silent --config -
+  shuf | sed 's|.*|next\nurl=http://'"$vip"'/\ncookie=SID=&\nmax-time=1\nnoproxy=*|' |
+    tail -n +2 | on_control curl --silent --config -
 }
 
 visit() {
@@ -162,7 +175,7 @@ start_arrivals() {
   note "$arrivals begins at $(date +%T)"
   touch "$work/traffic"
   : >"$work/arrivals"
-  on_control python3 "$top/scripts/ansible/arrivals.py" "$arrivals" "$work/arrivals" "$work/traffic" >"$work/interruption" &
+  on_control python3 "$top/scripts/ansible/arrivals.py" "$vip" "$arrivals" "$work/arrivals" "$work/traffic" >"$work/interruption" &
   traffic=$!
   holds "new clients are served" await_arrivals 40
 }

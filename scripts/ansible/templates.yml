@@ -27,6 +27,9 @@
         ssyncd_writes_keepalived: true
         ssyncd_vips: "{{ item.vips | default(['10.0.0.100']) }}"
         ssyncd_vip_addresses: "{{ ssyncd_vips }}"
+        ssyncd_client_addresses: "{{ ssyncd_vips }}"
+        ssyncd_marker: 169.254.112.1
+        ssyncd_moves_floating_ip: false
         ssyncd_haproxy_mode: "{{ item.haproxy | default('active-standby') }}"
         ssyncd_active_active: "{{ ssyncd_haproxy_mode == 'active-active' }}"
         ssyncd_pound_farms: "{{ item.pound | default({}) }}"

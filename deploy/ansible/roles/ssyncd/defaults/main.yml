@@ -14,6 +14,15 @@ ssyncd_interface: ""
 # With active-active HAProxy, each further VIP takes the next ID.
 ssyncd_router_id: 51
 
+# For a network that drops multicast. Each balancer then advertises from its ssyncd_vrrp_address to all others.
+ssyncd_unicast: false
+ssyncd_vrrp_address: "{{ ansible_facts[ssyncd_interface | replace('-', '_')].ipv4.address | default('') }}"
+# A script on the control machine that moves the VIP through a provider's API, and the time limit of one call. See docs/guides/clouds.md.
+ssyncd_floating_ip_script: ""
+ssyncd_floating_ip_seconds: 30
+# Set this if the VIP is configured on every balancer, or on none because of NAT. keepalived then neither adds nor removes it.
+ssyncd_floating_ip_static: false
+
 # For each host: its name in the cluster, the address at which the other members reach it, and whether it only votes.
 # The default address is that of ssyncd_interface, or on a host without that interface, that of the default route.
 ssyncd_name: "{{ inventory_hostname_short }}"
@@ -34,7 +43,9 @@ ssyncd_nft_maps: []
 # These three take the keys of ssyncd.conf: files.sets, directories.sets and promotion.probes.
 ssyncd_file_sets: {}
 ssyncd_directories: {}
-ssyncd_probes: "{{ {'site': {'type': 'http', 'port': 80, 'path': '/'}} if ssyncd_vip or ssyncd_haproxy not in ['auto', 'none'] else {} }}"
+# With auto, a new cluster gets a probe for each HTTP and HTTPS listener of HAProxy that passes at setup, and keeps them.
+# Other farms, and clusters that the role of 1.2.0 set up, get GET / on port 80.
+ssyncd_probes: auto
 
 # Any other keys of ssyncd.conf, as nested mappings, such as {haproxy: {summed-tables: [rates]}}. They take precedence.
 ssyncd_settings: {}

@@ -11,7 +11,7 @@
   # Beside existing members, an empty host has no quorum until it is added.
   when: >-
     (ssyncd_starts or ssyncd_has_no_quorum)
-    and (ssyncd_found.has_data or ssyncd_is_member or not ssyncd_all_found | selectattr('has_data'))
+    and (ssyncd_found.has_data or ssyncd_is_member or ssyncd_all_found | map(attribute='has_data') is not any)
 
 - name: Read the cluster's status
   ansible.builtin.import_tasks: status.yml

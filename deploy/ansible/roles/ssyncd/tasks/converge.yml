@@ -14,13 +14,13 @@
 
 - name: Note whether there is a cluster to protect
   ansible.builtin.set_fact:
-    ssyncd_starts: "{{ not ssyncd_status and (ssyncd_is_member or not ssyncd_cluster) }}"
-    ssyncd_had_no_cluster: "{{ not ssyncd_cluster }}"
+    ssyncd_starts: "{{ not ssyncd_status and (ssyncd_is_member or not ssyncd_has_cluster) }}"
+    ssyncd_had_no_cluster: "{{ not ssyncd_has_cluster }}"
     ssyncd_has_no_quorum: "{{ ssyncd_status | length > 0 and not ssyncd_status.quorum }}"
 
 - name: Note whether stopped members return to a running cluster
   ansible.builtin.set_fact:
-    ssyncd_restores_members: "{{ ssyncd_cluster | length > 0 and ssyncd_hosts | map('extract', hostvars, 'ssyncd_starts') is any }}"
+    ssyncd_restores_members: "{{ ssyncd_has_cluster and ssyncd_hosts | map('extract', hostvars, 'ssyncd_starts') is any }}"
 
 - name: Note the faults that precede all changes
   ansible.builtin.import_tasks: note-faults.yml
@@ -37,7 +37,7 @@
 
 - name: Wait for the members that had no quorum
   ansible.builtin.include_tasks: await-quorum.yml
-  when: ssyncd_hosts | map('extract', hostvars, 'ssyncd_starts') is any or not ssyncd_cluster
+  when: ssyncd_hosts | map('extract', hostvars, 'ssyncd_starts') is any or not ssyncd_has_cluster
 
 - name: Note the faults of a cluster that has only now gained a quorum
   ansible.builtin.import_tasks: note-faults.yml
@@ -71,9 +71,9 @@
 - name: Roll the changes out
   ansible.builtin.include_tasks: rollout.yml
   when: >-
-    plans | selectattr('package') + plans | selectattr('join') + plans | selectattr('files')
-    or ssyncd_remove | intersect(ssyncd_cluster_names)
-    or ssyncd_restores_members or ssyncd_all_found | selectattr('unfinished_rollout')
+    plans | map(attribute='package') is any or plans | map(attribute='join') is any or plans | map(attribute='files') is any
+    or ssyncd_remove | intersect(ssyncd_cluster_names) | length > 0
+    or ssyncd_restores_members or ssyncd_all_found | map(attribute='unfinished_rollout') is any
   vars:
     plans: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_plan') }}"
 
@@ -88,18 +88,6 @@
     enabled: true
   loop: "{{ ['ssyncd'] + (['keepalived'] if ssyncd_runs_keepalived else []) }}"
 
-- name: Ask for the final status
-  ansible.builtin.command: ssyncdctl status
-  environment: "{{ ssyncd_ctl_environment }}"
-  run_once: true # noqa: run-once
-  register: ssyncd_summary
-  failed_when: ssyncd_summary.rc > 1
-  changed_when: false
-
-- name: Show the final status
-  ansible.builtin.debug:
-    msg: >-
-      {{ ssyncd_summary.stdout_lines
-         + (lookup('template', 'proxy-lines.j2').splitlines() if ssyncd_summary.rc else [])
-         + (['Stop and disable ssyncd and keepalived on the removed hosts: ' ~ ssyncd_removed | join(', ')] if ssyncd_removed is defined else []) }}
-  run_once: true # noqa: run-once
+- name: Report the result
+  ansible.builtin.import_tasks: summarise.yml
+  when: inventory_hostname == ssyncd_hosts[0]

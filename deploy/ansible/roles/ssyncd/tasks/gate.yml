@@ -9,7 +9,7 @@
     # A renewed certificate must end its own warning.
     known: "{{ ssyncd_known_faults | difference([ssyncd_self.name ~ ': certificate-expires'] if ssyncd_renewed is defined else []) }}"
     problems: >-
-      {{ lookup('template', 'faults.j2').splitlines() | select | difference(known)
+      {{ lookup('template', 'faults.j2') | from_yaml | difference(known)
          + ([] if report.inSync | default(false) and report.members | map(attribute='voter') is all else ['not all members have caught up']) }}
   block:
     - name: Wait until the members have caught up

@@ -26,7 +26,7 @@
       This host is not a member, but has a Raft log. Stop its daemon, and move {{ ssyncd_data_dir }}
       aside so that it can join.
     quiet: true
-  when: ssyncd_cluster and not ssyncd_is_member and ssyncd_self.name not in ssyncd_remove
+  when: ssyncd_has_cluster and not ssyncd_is_member and ssyncd_self.name not in ssyncd_remove
 
 - name: Check that no member is removed by accident
   ansible.builtin.assert:

@@ -7,7 +7,7 @@
     # Only a foreign keepalived.conf moves the VIP regardless of the faults of a take-over.
     counted: "{{ ssyncd_accepted_faults + ([] if ssyncd_found.keepalived == 'foreign' else ssyncd_take_over_faults) }}"
     ignored: "{{ ssyncd_rollout_differences + ssyncd_tolerated_faults | difference(counted) }}"
-    faults: "{{ lookup('template', 'faults.j2').splitlines() | select('search', ': (not-ready|out-of-service)') }}"
+    faults: "{{ lookup('template', 'faults.j2') | from_yaml | select('search', ': (not-ready|out-of-service)') }}"
     own: "{{ faults | select('match', ssyncd_self.name | regex_escape ~ ': ') | map('regex_replace', '^[^:]*', '') }}"
     standbys: "{{ ssyncd_balancers | intersect(ssyncd_status.members | map(attribute='name')) | difference([ssyncd_self.name]) }}"
     obstacles: "{{ faults | difference(ssyncd_balancers | product(own) | map('join')) }}"

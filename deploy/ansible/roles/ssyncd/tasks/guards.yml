@@ -42,7 +42,8 @@
       - trusted | length == 0 or (ssyncd_ca_path ~ '/ca.key') is file
     fail_msg: >-
       This host trusts a CA that {{ ssyncd_ca_path }} on the control machine lacks. A new CA would cut the members off from
-      each other. Copy the cluster's ca.crt and ca.key to that directory, or set ssyncd_ca_dir.
+      each other. Copy the cluster's ca.crt and ca.key to that directory, set ssyncd_ca_dir, or follow "A lost CA" in
+      docs/guides/ansible.md.
     quiet: true
   vars:
     trusted: "{{ ssyncd_found.ca | b64decode | regex_replace('\\s', '') | regex_findall(ssyncd_pem_pattern) }}"
@@ -66,6 +67,20 @@
       but drops any other VRRP instances, or to keep, which lets leadership follow the VIP.
     quiet: true
   when: ssyncd_runs_keepalived
+
+- name: Check the variables for a cloud
+  ansible.builtin.import_tasks: guard-cloud.yml
+
+- name: Check the router ID
+  ansible.builtin.import_tasks: guard-router-id.yml
+  when: ssyncd_runs_keepalived and 'vrrp-foreign-router' not in ssyncd_accepted_faults
+
+- name: Check that the probes of a hand-written ssyncd.conf are kept
+  ansible.builtin.assert:
+    that: ssyncd_status.probes | default([]) | length == 0
+    fail_msg: The role would replace this cluster's probes. Copy promotion.probes of its ssyncd.conf to ssyncd_probes.
+    quiet: true
+  when: ssyncd_probes == 'auto' and not ssyncd_found.managed and ssyncd_settings.promotion.probes is undefined
 
 - name: Check that keepalived keeps its track file
   ansible.builtin.assert:
@@ -122,7 +137,7 @@
     quiet: true
   vars:
     with_data: "{{ ssyncd_all_found | selectattr('has_data') }}"
-  when: not ssyncd_cluster
+  when: not ssyncd_has_cluster
 
 - name: Check the inventory against the running cluster
   ansible.builtin.import_tasks: guard-membership.yml

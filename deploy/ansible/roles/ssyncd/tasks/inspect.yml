@@ -20,6 +20,7 @@
       - ssyncd_certificate_days | int > ssyncd_renew_before_days | int
       - ssyncd_name is match('[A-Za-z0-9._-]{1,63}$') and ssyncd_cluster_name is match('[A-Za-z0-9._-]{1,63}$')
       - ssyncd_remove is not string
+      - ssyncd_probes == 'auto' or ssyncd_probes is not string
       # YAML reads an unquoted 0660 as 432, which the daemon would take for a mode that admits all users.
       - ssyncd_settings.control.mode | default('') is string
     fail_msg: The inventory fails this assertion. The role's defaults/main.yml describes the variables.
@@ -44,14 +45,16 @@
 - name: Check that the play includes every member
   ansible.builtin.assert:
     that: ansible_play_hosts | sort == ssyncd_hosts
-    fail_msg: The play must reach exactly the hosts of the group {{ ssyncd_group }}, because it checks all members at each step. Do not use --limit or serial.
+    fail_msg: >-
+      The play must reach exactly the hosts of the group {{ ssyncd_group }}, because it checks all members at each step. Do not use serial, and give
+      --limit only that whole group.
     quiet: true
 
 - name: Check the interface and the address
   ansible.builtin.assert:
     that:
       - not ssyncd_runs_keepalived or ssyncd_interface in ansible_facts.interfaces
-      - ssyncd_address | length > 0 and ssyncd_address not in ssyncd_vip_addresses
+      - ssyncd_address | length > 0 and ssyncd_address not in ssyncd_client_addresses
     fail_msg: >-
       This host has no interface '{{ ssyncd_interface }}' with an address of its own. Set ssyncd_interface to one of
       {{ ansible_facts.interfaces | join(', ') }}, and if necessary ssyncd_address to this host's own address.
@@ -64,6 +67,25 @@
       name: "{{ ssyncd_name }}"
       address: "{{ '[' ~ ssyncd_address ~ ']' if ':' in ssyncd_address else ssyncd_address }}:{{ ssyncd_port }}"
       witness: "{{ ssyncd_witness | bool }}"
+      vrrp_address: "{{ ssyncd_vrrp_address }}"
+      # The variables on which the members must agree. The order of active-active VIPs determines their router IDs.
+      shared:
+        ssyncd_cluster_name: "{{ ssyncd_settings.cluster.name | default(ssyncd_cluster_name) }}"
+        ssyncd_vip: >-
+          {{ ssyncd_client_addresses | map('lower') | sort if not ssyncd_active_active
+             else ssyncd_client_addresses | map('lower') | list if ssyncd_writes_keepalived else [] }}
+        ssyncd_router_id: "{{ ssyncd_router_id | int }}"
+        ssyncd_unicast: "{{ ssyncd_unicast | bool }}"
+        ssyncd_floating_ip_script: "{{ ssyncd_moves_floating_ip }}"
+        ssyncd_floating_ip_static: "{{ ssyncd_floating_ip_static | bool }}"
+
+- name: Refuse hosts of different clusters
+  ansible.builtin.import_tasks: guard-agreement.yml
+
+- name: Choose the default probes
+  ansible.builtin.include_tasks: choose-probes.yml
+  when: >-
+    ssyncd_probes == 'auto' and ssyncd_haproxy_mode != 'none' and not ssyncd_pound_farms and not ssyncd_nft_maps
 
 - name: Derive the daemon's settings
   ansible.builtin.set_fact:
@@ -110,7 +132,8 @@
       {{ ssyncd_runs_keepalived and (ssyncd_found.unfinished_take_over or ssyncd_holds_vip and
          (ssyncd_found.keepalived == 'foreign' and not ssyncd_found.reads_track_file
           or ssyncd_found.vrrp.split()
-             != lookup('template', ssyncd_keepalived_template) | regex_findall(ssyncd_vrrp_pattern, multiline=true) | map('split') | flatten)) }}
+             != lookup('template', ssyncd_keepalived_template) | regex_replace('unicast_peer[^}]*', 'unicast_peer')
+                | regex_findall(ssyncd_vrrp_pattern, multiline=true) | map('split') | flatten)) }}
 
 - name: Decide whether keepalived changes on all balancers at once
   ansible.builtin.set_fact:

@@ -9,11 +9,6 @@
     - name: Refuse unsafe changes
       ansible.builtin.import_tasks: guards.yml
 
-    - name: Show what the proxy's configuration needs
-      ansible.builtin.debug:
-        msg: "{{ lookup('template', 'proxy-lines.j2').splitlines() }}"
-      run_once: true # noqa: run-once
-
     - name: Report the changes
       ansible.builtin.include_tasks: report.yml
       when: ansible_check_mode

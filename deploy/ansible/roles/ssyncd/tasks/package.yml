@@ -12,7 +12,7 @@
     name: "{{ ssyncd_packages }}"
     cache_valid_time: 3600
     install_recommends: false
-  when: ssyncd_found.missing_packages or not ssyncd_found.version
+  when: ssyncd_found.missing_packages | length > 0 or not ssyncd_found.version
 
 - name: Install the package
   ansible.builtin.apt:

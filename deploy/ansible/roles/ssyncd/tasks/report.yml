@@ -19,7 +19,7 @@
       - text: Start the daemon.
         due: "{{ not ssyncd_status }}"
       - text: Add this host to the cluster.
-        due: "{{ ssyncd_cluster | length > 0 and not ssyncd_is_member }}"
+        due: "{{ ssyncd_has_cluster and not ssyncd_is_member }}"
       - text: Remove {{ leaving | join(', ') }} from the cluster.
         due: "{{ leaving | length > 0 and inventory_hostname == ssyncd_hosts[0] }}"
       - text: Finish the interrupted rollout.
@@ -28,6 +28,11 @@
         due: "{{ ssyncd_takes_over and inventory_hostname == ssyncd_hosts[0] }}"
       - text: Start keepalived.
         due: "{{ ssyncd_runs_keepalived and not ssyncd_found.keepalived_active }}"
+
+- name: Show what the proxy's configuration needs
+  ansible.builtin.debug:
+    msg: "{{ (lookup('template', 'proxy-lines.j2') | default('', true)).splitlines() + ssyncd_unprobed | default([]) }}"
+  run_once: true # noqa: run-once
 
 - name: Report a change of the trusted CAs
   ansible.builtin.import_tasks: trust.yml

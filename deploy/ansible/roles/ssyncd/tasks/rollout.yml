@@ -31,19 +31,25 @@
   ansible.builtin.include_tasks: gate.yml
   vars:
     expected: "{{ ssyncd_rollout_differences }}"
-  when: ssyncd_restores_members and not plans | selectattr('interrupted')
+  when: ssyncd_restores_members and plans | map(attribute='interrupted') is not any
 
 - name: Upgrade the packages
   ansible.builtin.include_tasks: take-turns.yml
   vars:
     step: package
-  when: plans | selectattr('package')
+  when: plans | map(attribute='package') is any
+
+- name: Send advertisements to the new balancers
+  ansible.builtin.import_tasks: add-peers.yml
+  when:
+    - ssyncd_unicast | bool and ssyncd_runs_keepalived and ssyncd_found.keepalived == 'managed' and ssyncd_found.keepalived_active
+    - ssyncd_is_member and ssyncd_unicast_peers | difference(ssyncd_found.peers.split()) | length > 0
 
 - name: Add the new members
   ansible.builtin.include_tasks: take-turns.yml
   vars:
     step: join
-  when: plans | selectattr('join')
+  when: plans | map(attribute='join') is any
 
 - name: Remove the other members
   ansible.builtin.include_tasks: remove.yml
@@ -67,7 +73,7 @@
   ansible.builtin.include_tasks: take-turns.yml
   vars:
     step: files
-  when: plans | selectattr('files')
+  when: plans | map(attribute='files') is any
 
 - name: Check that the members no longer differ
   ansible.builtin.include_tasks: gate.yml

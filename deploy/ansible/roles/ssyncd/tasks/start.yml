@@ -16,7 +16,7 @@
   register: ssyncd_existing_conf
   changed_when: false
   failed_when: false
-  when: ssyncd_found.has_data and ssyncd_found.version
+  when: ssyncd_found.has_data and ssyncd_found.version | length > 0
 
 - name: Write the configuration
   ansible.builtin.import_tasks: write-files.yml
@@ -31,7 +31,7 @@
   environment: "{{ ssyncd_ctl_environment }}"
   delegate_to: "{{ ssyncd_contact_host }}"
   changed_when: true
-  when: ssyncd_cluster and not ssyncd_is_member
+  when: ssyncd_has_cluster and not ssyncd_is_member
 
 - name: Start or reload keepalived
   ansible.builtin.systemd:

@@ -23,8 +23,9 @@
 - name: Stop before the VIP could move
   ansible.builtin.fail:
     msg: >-
-      {{ ["keepalived is unchanged, because the sessions are not replicated yet. Add the lines shown above to the proxy's
+      {{ ["keepalived is unchanged, because the sessions are not replicated yet. Add the following lines to the proxy's
           configuration, make sure that the VIP holder is the leader, and run the playbook again."]
+         + (lookup('template', 'proxy-lines.j2') | default('', true)).splitlines()
          + report.warnings | default([]) | map(attribute='text') }}
   vars: *progress
   when: not replicated

@@ -24,7 +24,7 @@
   when: "'reload' in ssyncd_effects and 'restart' not in ssyncd_effects"
 
 - name: Apply the changes that need a restart
-  when: "'restart' in ssyncd_effects or (ssyncd_reload is changed and (ssyncd_reload.stdout | from_json).restart)"
+  when: "'restart' in ssyncd_effects or (ssyncd_reload is changed and (ssyncd_reload.stdout | from_json).restart | length > 0)"
   block:
     - name: Protect the leader
       ansible.builtin.import_tasks: guard-successor.yml

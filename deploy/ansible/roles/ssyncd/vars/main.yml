@@ -1,6 +1,7 @@
 ---
 # Values that the tasks derive. They follow the facts ssyncd_self, ssyncd_conf and ssyncd_status, which the tasks set.
 ssyncd_header: "# Ansible's ssyncd role writes this file, and overwrites any edits."
+ssyncd_probes_comment: "# Probes that passed at setup: "
 ssyncd_deploy_dir: "{{ role_path }}/../../.."
 # Holds the record of an unfinished rollout, so that the next run continues it.
 ssyncd_rollout_dir: /var/lib/ssyncd-ansible
@@ -8,13 +9,30 @@ ssyncd_take_over_marker: /var/lib/ssyncd-ansible.take-over
 # Tasks on the control machine run in the playbook's directory, but a relative path refers to the user's.
 ssyncd_package_path: "{{ ssyncd_package | expanduser | realpath }}"
 ssyncd_ca_path: "{{ ssyncd_ca_dir | expanduser | realpath }}"
+ssyncd_floating_ip_path: "{{ ssyncd_floating_ip_script | expanduser | realpath }}"
 
 ssyncd_hosts: "{{ groups[ssyncd_group] | sort }}"
 ssyncd_members: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_self') }}"
 ssyncd_balancers: "{{ ssyncd_members | rejectattr('witness') | map(attribute='name') }}"
 ssyncd_all_found: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_found') }}"
-ssyncd_vips: "{{ [ssyncd_vip] | flatten | select }}"
+ssyncd_host_addresses: >-
+  {{ ssyncd_hosts | map('extract', hostvars, ['ansible_facts', 'all_ipv4_addresses']) | flatten
+     + ssyncd_hosts | map('extract', hostvars, ['ansible_facts', 'all_ipv6_addresses']) | flatten }}
+ssyncd_client_addresses: "{{ [ssyncd_vip] | flatten | select | map('regex_replace', '/.*', '') }}"
+# The addresses that keepalived adds to its MASTER. In place of a static floating IP, it adds the marker that the daemon expects.
+ssyncd_marker: 169.254.112.1
+ssyncd_vips: "{{ [ssyncd_marker ~ '/32 dev lo'] if ssyncd_floating_ip_static | bool and ssyncd_client_addresses else [ssyncd_vip] | flatten | select }}"
 ssyncd_vip_addresses: "{{ ssyncd_vips | map('regex_replace', '/.*', '') }}"
+# The first address of each VRRP instance, which determines its IP version.
+ssyncd_advertised_addresses: "{{ ssyncd_vip_addresses if ssyncd_active_active else ssyncd_vip_addresses[:1] }}"
+# A removed host that still runs keepalived would take the VIP, so it gets advertisements until ssyncd_remove is empty.
+ssyncd_unicast_peers: >-
+  {{ (ssyncd_members | rejectattr('witness') | map(attribute='vrrp_address') | list
+      + ((ssyncd_all_found | selectattr('keepalived', '==', 'managed') | map(attribute='peers') | join(' ')).split() if ssyncd_remove else []))
+     | difference([ssyncd_self.vrrp_address]) | sort }}
+ssyncd_moves_floating_ip: "{{ ssyncd_floating_ip_script | length > 0 }}"
+# The kernel does not find a script's interpreter behind a byte order mark, or before a carriage return.
+ssyncd_floating_ip_text: "{{ lookup('file', ssyncd_floating_ip_path) | regex_replace('^\\uFEFF|\\r(?=\\n)', '') }}"
 ssyncd_haproxy_mode: >-
   {{ ssyncd_haproxy if ssyncd_haproxy != 'auto'
      else 'none' if not ssyncd_vips or ssyncd_pound_farms or ssyncd_nft_maps else 'active-standby' }}
@@ -30,10 +48,12 @@ ssyncd_packages: "{{ ['openssl'] + (['keepalived', 'curl', 'iproute2'] if ssyncd
 # The status of a member that has a quorum, or an empty mapping.
 ssyncd_cluster: >-
   {{ (ssyncd_hosts | map('extract', hostvars, 'ssyncd_status') | selectattr('quorum', 'defined') | selectattr('quorum') + [{}]) | first }}
+ssyncd_has_cluster: "{{ ssyncd_cluster | length > 0 }}"
 ssyncd_cluster_names: "{{ ssyncd_cluster.members | default([]) | map(attribute='name') }}"
 ssyncd_is_member: "{{ ssyncd_self.name in ssyncd_cluster_names }}"
 ssyncd_leader_host: "{{ ssyncd_members | selectattr('name', '==', ssyncd_cluster.leader) | map(attribute='host') | first | default('') }}"
-ssyncd_contact_host: "{{ ssyncd_members | selectattr('name', '==', ssyncd_cluster.node) | map(attribute='host') | first }}"
+# Ansible evaluates delegate_to even for a task that it skips, so this needs a value without a cluster too.
+ssyncd_contact_host: "{{ ssyncd_members | selectattr('name', '==', ssyncd_cluster.node | default(ssyncd_self.name)) | map(attribute='host') | first }}"
 
 # The members differ in these respects while a rollout has reached only some of them.
 ssyncd_rollout_differences:
@@ -47,17 +67,24 @@ ssyncd_rollout_differences:
   - directory-unknown-member
   - data-differ
 # These last until the site's own keepalived.conf is replaced.
-ssyncd_take_over_faults: [notify-fifo, vip-refused, vip-elsewhere]
+ssyncd_take_over_faults: [notify-fifo, vip-refused, vip-elsewhere, vip-move-failed]
 # A VIP holder without a daemon has the newest sessions. A rollout must wait until that member has become the leader.
 ssyncd_faults_ended_by_start: >-
-  {{ ['vip-elsewhere'] if ssyncd_hosts | map('extract', hostvars) | selectattr('ssyncd_starts') | selectattr('ssyncd_holds_vip') else [] }}
+  {{ ['vip-elsewhere'] if ssyncd_hosts | map('extract', hostvars) | selectattr('ssyncd_starts') | selectattr('ssyncd_holds_vip') | list else [] }}
 # The operator must publish the first version of a new file set or dataset.
 ssyncd_first_use_faults: [files-not-started, data-not-started]
+# These last until the operator has configured the proxy or the kernel's rules, and published the files.
+ssyncd_setup_faults: ": (not-ready )?(haproxy|pound|http|nft|files)"
+ssyncd_setup_consequences: ": (not-ready )?(probe|sink-failed|promotion-late|not-kept-current)"
+ssyncd_is_being_set_up: >-
+  {{ ssyncd_all_found | map(attribute='has_data') is not any
+     or (ssyncd_haproxy_mode != 'none' and ssyncd_all_found | map(attribute='haproxy_has_peer') is not any
+         and ssyncd_status.sources | default([]) | selectattr('kind', '==', 'haproxy') | map(attribute='connected') is not any) }}
 ssyncd_tolerated_faults: "{{ ssyncd_first_use_faults + ssyncd_accepted_faults + (ssyncd_take_over_faults if ssyncd_takes_over else []) }}"
 
 ssyncd_keepalived_template: keepalived-{{ 'active' if ssyncd_active_active else 'standby' }}.conf.j2
-# Matches the settings on which all keepaliveds must agree: the VRRP version, router IDs, intervals and addresses.
-ssyncd_vrrp_pattern: vrrp_version +[0-9]+|virtual_router_id +[0-9]+|advert_int +[0-9.]+|^ *[0-9a-fA-F]*[.:][0-9a-fA-F.:]+
+# Matches the settings on which all keepaliveds must agree: the VRRP version, router IDs, intervals, unicast and addresses.
+ssyncd_vrrp_pattern: vrrp_version +[0-9]+|virtual_router_id +[0-9]+|advert_int +[0-9.]+|unicast_peer|^ *[0-9a-fA-F]*[.:][0-9a-fA-F.:]+
 
 ssyncd_validate_drop_in: >-
   sh -c 'd=$(mktemp -d) && trap "rm -r $d" EXIT &&
@@ -73,7 +100,22 @@ ssyncd_daemon_files:
     template: ssyncd.conf.j2
     validate: /usr/sbin/ssyncd --check --config %s
     effect: reload
-ssyncd_keepalived_files:
+ssyncd_floating_ip_files:
+  - dest: /etc/keepalived/ssyncd-floating-ip
+    template: ssyncd-floating-ip.j2
+    mode: "0755"
+    validate: sh -n %s
+    effect: none
+  - dest: /etc/keepalived/move-floating-ip
+    template: move-floating-ip.j2
+    # The operator's script may contain an API token.
+    mode: "0700"
+    hide_diff: true
+    validate: >-
+      sh -c 'ls -L "$(sed -n "1s/^#! *\([^ ]*\).*/\1/p" "$0")"' %s
+    effect: none
+ssyncd_keepalived_files: "{{ (ssyncd_floating_ip_files if ssyncd_moves_floating_ip else []) + ssyncd_vrrp_files }}"
+ssyncd_vrrp_files:
   - dest: /etc/systemd/system/keepalived.service.d/ssyncd.conf
     template: "{{ ssyncd_deploy_dir }}/systemd/keepalived.conf"
     validate: "{{ ssyncd_validate_drop_in }} keepalived.service %s"
