@@ -40,7 +40,9 @@ class RunTestsTest {
           scripts/test-areas.sh build/expected-skips.txt \
           ssyncd-testkit/src/main/java/io/ssyncd/testkit/report/TestSummary.java "$PWD"
         chmod +x bin/mvn
-        for stub in bin/ansible-lint scripts/{check-shell,install-packages}; do ln -s /bin/true $stub; done
+        for stub in bin/ansible-lint scripts/{check-shell,check-python,install-packages}; do
+          ln -s /bin/true $stub
+        done
         mkdir -p deploy/ansible ssyncd-testkit/src/test
         printf '@%s("a")' Tag >ssyncd-testkit/src/test/ATest.java
         git init -q
