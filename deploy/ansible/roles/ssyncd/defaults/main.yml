@@ -43,9 +43,8 @@ ssyncd_nft_maps: []
 # These three take the keys of ssyncd.conf: files.sets, directories.sets and promotion.probes.
 ssyncd_file_sets: {}
 ssyncd_directories: {}
-# With auto, a new cluster gets a probe for each HTTP and HTTPS listener of HAProxy that passes at setup, and keeps them.
-# Other farms, and clusters that the role of 1.2.0 set up, get GET / on port 80.
-ssyncd_probes: auto
+# Unless you set ssyncd_probes, a new HAProxy cluster instead gets a probe for each HTTP and HTTPS listener that passes at setup.
+ssyncd_probes: "{{ {'site': {'type': 'http', 'port': 80, 'path': '/'}} if ssyncd_vip or ssyncd_haproxy not in ['auto', 'none'] else {} }}"
 
 # Any other keys of ssyncd.conf, as nested mappings, such as {haproxy: {summed-tables: [rates]}}. They take precedence.
 ssyncd_settings: {}

@@ -21,7 +21,8 @@
     # The leader advertises until this run has removed it.
     leaving: "{{ ssyncd_vip_addresses if ssyncd_remove | intersect(ssyncd_cluster_names) else [] }}"
     advertised: "{{ ssyncd_advertised_addresses }}"
+    versions: "{{ ([true] if ':' in advertised | join else []) + ([false] if '.' in advertised | join else []) }}"
     foreign: >-
       {{ heard | selectattr('id', 'in', range(ssyncd_router_id | int, ssyncd_router_id | int + advertised | length) | list)
-         | selectattr('ipv6', 'in', ([true] if advertised | select('search', ':') | list else []) + ([false] if advertised | reject('search', ':') | list else []))
+         | selectattr('ipv6', 'in', versions)
          | rejectattr('source', 'in', ssyncd_host_addresses) | rejectattr('address', 'in', leaving) | list }}

@@ -80,7 +80,7 @@
     that: ssyncd_status.probes | default([]) | length == 0
     fail_msg: The role would replace this cluster's probes. Copy promotion.probes of its ssyncd.conf to ssyncd_probes.
     quiet: true
-  when: ssyncd_probes == 'auto' and not ssyncd_found.managed and ssyncd_settings.promotion.probes is undefined
+  when: ssyncd_has_default_probes and not ssyncd_found.managed and ssyncd_settings.promotion.probes is undefined
 
 - name: Check that keepalived keeps its track file
   ansible.builtin.assert:

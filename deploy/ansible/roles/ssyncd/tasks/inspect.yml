@@ -20,7 +20,6 @@
       - ssyncd_certificate_days | int > ssyncd_renew_before_days | int
       - ssyncd_name is match('[A-Za-z0-9._-]{1,63}$') and ssyncd_cluster_name is match('[A-Za-z0-9._-]{1,63}$')
       - ssyncd_remove is not string
-      - ssyncd_probes == 'auto' or ssyncd_probes is not string
       # YAML reads an unquoted 0660 as 432, which the daemon would take for a mode that admits all users.
       - ssyncd_settings.control.mode | default('') is string
     fail_msg: The inventory fails this assertion. The role's defaults/main.yml describes the variables.
@@ -84,8 +83,7 @@
 
 - name: Choose the default probes
   ansible.builtin.include_tasks: choose-probes.yml
-  when: >-
-    ssyncd_probes == 'auto' and ssyncd_haproxy_mode != 'none' and not ssyncd_pound_farms and not ssyncd_nft_maps
+  when: ssyncd_has_default_probes and ssyncd_haproxy_mode != 'none' and not ssyncd_pound_farms and not ssyncd_nft_maps
 
 - name: Derive the daemon's settings
   ansible.builtin.set_fact:

@@ -39,6 +39,10 @@ ssyncd_haproxy_mode: >-
 ssyncd_active_active: "{{ ssyncd_haproxy_mode == 'active-active' }}"
 ssyncd_writes_keepalived: "{{ ssyncd_vips | length > 0 and ssyncd_foreign_keepalived != 'keep' }}"
 ssyncd_runs_keepalived: "{{ ssyncd_writes_keepalived and not ssyncd_witness | bool }}"
+# Role defaults are not in hostvars. Neither are a play's variables, so the value must match the default too.
+ssyncd_has_default_probes: >-
+  {{ 'ssyncd_probes' not in hostvars[inventory_hostname]
+     and ssyncd_probes == ({'site': {'type': 'http', 'port': 80, 'path': '/'}} if ssyncd_vip or ssyncd_haproxy not in ['auto', 'none'] else {}) }}
 ssyncd_tls: "{{ ssyncd_conf.cluster.tls }}"
 ssyncd_uses_tls: "{{ ssyncd_tls.enabled | default(true) | bool }}"
 ssyncd_data_dir: "{{ ssyncd_conf['data-dir'] | default('/var/lib/ssyncd') }}"
