@@ -28,7 +28,8 @@ class ManualTest {
    * precede it.
    */
   private static final Pattern COMMAND =
-      Pattern.compile("(?m)(?:`|^ {4,}(?:\\w+# )?)(ssyncd(?:ctl)? [^`{;\\n]+)");
+      // A wrapped line of a sample warning can begin with "ssyncd cannot".
+      Pattern.compile("(?m)(?:`|^ {4,}(?:\\w+# )?)(ssyncd(?:ctl)? (?!cannot )[^`{;\\n]+)");
 
   /**
    * Matches a command in the command reference table, where the "ssyncdctl" prefix may be omitted.
