@@ -7,7 +7,7 @@ import io.ssyncd.node.NodeConfig.Following;
 import io.ssyncd.node.NodeConfig.Gate;
 import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.NodeConfig.Promotion;
-import io.ssyncd.node.vip.FloatingIp;
+import io.ssyncd.node.vrrp.MasterMarker;
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.settings.Setting;
@@ -123,7 +123,7 @@ final class PromotionSection {
     promotion.reportUnknownKeys();
     return new Promotion(
         write,
-        floatingIp.isEmpty() ? vip : List.of(FloatingIp.MARKER),
+        floatingIp.isEmpty() ? vip : List.of(MasterMarker.ADDRESS),
         trackFile,
         deadline,
         gate,

@@ -10,6 +10,7 @@ import io.ssyncd.node.probe.ProbeRound.Listener;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.FloatingIp;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.vrrp.MasterMarker;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -144,7 +145,7 @@ record FloatingIpProbe(
             probe.vip().orElseThrow(), runner.addressOf(self, probe), probe.port());
     int flags =
         RECEIVED
-            | (host.hasAddress(FloatingIp.MARKER) ? MASTER : 0)
+            | (host.hasAddress(MasterMarker.ADDRESS) ? MASTER : 0)
             | (listener == Listener.VIP_ONLY ? LISTENS_ONLY_ON_FLOATING_IP : 0);
     return new byte[] {(byte) flags};
   }

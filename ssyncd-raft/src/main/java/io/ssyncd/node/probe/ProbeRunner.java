@@ -9,8 +9,8 @@ import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.node.vip.FloatingIp;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.vrrp.MasterMarker;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -189,7 +189,7 @@ public final class ProbeRunner implements AutoCloseable {
 
   private InetAddress vipOf(Probe probe) throws IOException {
     InetAddress vip = probe.vip().orElseThrow(() -> new IOException("promotion.vip is not set"));
-    if (host.hasAddress(floatingIp == null ? vip : FloatingIp.MARKER)) {
+    if (host.hasAddress(floatingIp == null ? vip : MasterMarker.ADDRESS)) {
       // The request would stay on this host, and bypass the network and the firewall.
       throw new IOException(self + " holds the VIP itself");
     }

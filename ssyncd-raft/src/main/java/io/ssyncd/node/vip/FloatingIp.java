@@ -4,10 +4,10 @@ import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.node.vrrp.MasterMarker;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -22,15 +22,12 @@ import org.slf4j.LoggerFactory;
  * API. That script rewrites a state file at least once a second.
  *
  * <p>A <em>static</em> floating IP is configured on every balancer, or on none, so its presence
- * says nothing. keepalived then adds {@link #MARKER} to its MASTER, and that address is the VIP for
- * everything except probes. Unlike a notification, it still shows keepalived's state to a daemon
- * that starts later, and to scripts.
+ * says nothing. keepalived then adds the {@link MasterMarker} to its MASTER, and that address is
+ * the VIP for everything except probes.
  *
  * <p>One thread calls {@link #poll}; any thread may call the other methods.
  */
 public final class FloatingIp {
-  public static final InetAddress MARKER = createMarker();
-
   /** Allows for a reload of keepalived and for a busy host. */
   private static final long MAX_STATE_AGE_SECONDS = 10;
 
@@ -74,16 +71,8 @@ public final class FloatingIp {
   }
 
   /** Returns whether {@code promotion.floating-ip} has put the marker in the place of the VIPs. */
-  public static boolean isStatic(List<InetAddress> vips) {
-    return vips.equals(List.of(MARKER));
-  }
-
-  private static InetAddress createMarker() {
-    try {
-      return InetAddress.getByAddress(new byte[] {(byte) 169, (byte) 254, 112, 1});
-    } catch (UnknownHostException e) {
-      throw new AssertionError("Four bytes are an IPv4 address.", e);
-    }
+  static boolean isStatic(List<InetAddress> vips) {
+    return vips.equals(List.of(MasterMarker.ADDRESS));
   }
 
   /** The result is meaningful only while this host holds the VIP. */

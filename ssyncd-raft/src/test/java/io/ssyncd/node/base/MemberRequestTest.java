@@ -31,7 +31,7 @@ class MemberRequestTest {
 
   @Test
   void unknownRequestsGoToTheHandlerThatRejectsThem() {
-    for (byte[] request : new byte[][] {{}, {120}, {125, 0}, {126}}) {
+    for (byte[] request : new byte[][] {{}, {119}, {125, 0}, {126}}) {
       assertThat(MemberRequest.of(request)).isEqualTo(MemberRequest.COMPARE_REPLICAS);
     }
   }
