@@ -74,8 +74,8 @@ public final class SettingsFile {
   private static final Setting<String> METRICS_LISTEN =
       METRICS.add(
           Setting.text("listen", "127.0.0.1:7780").withType("HOST:PORT or off"),
-          "Sets the address on which to serve Prometheus metrics, the status page and /ready. The"
-              + " value off disables them.");
+          "Sets the address on which to serve Prometheus metrics, the status page, /ready and"
+              + " /live. The value off disables them.");
 
   private final List<String> problems = new ArrayList<>();
   private final List<Warning> warnings = new ArrayList<>();
