@@ -69,8 +69,8 @@
     <logback.version>1.6.10</logback.version>
     <config.version>1.4.10</config.version>
     <picocli.version>4.7.7</picocli.version>
-    <conscrypt.version>2.9.0</conscrypt.version>
-    <sqlite.version>3.53.4.0</sqlite.version>
+    <conscrypt.version>2.10.0</conscrypt.version>
+    <sqlite.version>3.55.0.0</sqlite.version>
     <jnr-unixsocket.version>0.39.9</jnr-unixsocket.version>
     <asm.version>9.11.1</asm.version>
     <jackson.version>2.23.1</jackson.version>
@@ -85,26 +85,29 @@
     <jazzer.version>0.30.0</jazzer.version>
     <jmh.version>1.37</jmh.version>
 
-    <!-- Build tools. Error Prone 2.42.0 and google-java-format 1.28.0 are the last that run on 17. -->
+    <!--
+      Build tools. Error Prone 2.42.0 and google-java-format 1.28.0 are the last that run on 17.
+      Surefire 3.7, the enforcer 3.8, exec 3.7 and source 3.5 need Maven 3.9, but Debian 12 has 3.8.
+    -->
     <errorprone.version>2.42.0</errorprone.version>
-    <nullaway.version>0.12.10</nullaway.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <google-java-format.version>1.28.0</google-java-format.version>
-    <spotless.version>3.1.0</spotless.version>
-    <compiler-plugin.version>3.14.1</compiler-plugin.version>
-    <surefire-plugin.version>3.5.4</surefire-plugin.version>
-    <jar-plugin.version>3.5.0</jar-plugin.version>
-    <resources-plugin.version>3.4.0</resources-plugin.version>
+    <spotless.version>3.11.0</spotless.version>
+    <compiler-plugin.version>3.16.0</compiler-plugin.version>
+    <surefire-plugin.version>3.5.6</surefire-plugin.version>
+    <jar-plugin.version>3.5.1</jar-plugin.version>
+    <resources-plugin.version>3.5.0</resources-plugin.version>
     <clean-plugin.version>3.5.0</clean-plugin.version>
-    <dependency-plugin.version>3.9.0</dependency-plugin.version>
-    <enforcer-plugin.version>3.6.2</enforcer-plugin.version>
+    <dependency-plugin.version>3.11.0</dependency-plugin.version>
+    <enforcer-plugin.version>3.6.3</enforcer-plugin.version>
     <extra-enforcer-rules.version>1.12.1</extra-enforcer-rules.version>
-    <assembly-plugin.version>3.7.1</assembly-plugin.version>
-    <exec-plugin.version>3.5.0</exec-plugin.version>
-    <install-plugin.version>3.1.4</install-plugin.version>
-    <deploy-plugin.version>3.1.4</deploy-plugin.version>
-    <source-plugin.version>3.3.1</source-plugin.version>
+    <assembly-plugin.version>3.8.0</assembly-plugin.version>
+    <exec-plugin.version>3.6.4</exec-plugin.version>
+    <install-plugin.version>3.2.0</install-plugin.version>
+    <deploy-plugin.version>3.2.0</deploy-plugin.version>
+    <source-plugin.version>3.4.0</source-plugin.version>
     <javadoc-plugin.version>3.12.0</javadoc-plugin.version>
-    <site-plugin.version>3.21.0</site-plugin.version>
+    <site-plugin.version>3.22.0</site-plugin.version>
     <jdeb.version>1.15</jdeb.version>
 
     <!-- Warnings fail no build and double the compile time, so only the tier `all` prints them. -->
