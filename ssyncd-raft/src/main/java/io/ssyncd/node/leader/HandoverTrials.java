@@ -14,6 +14,8 @@ import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.FloatingIp.Move;
 import io.ssyncd.node.vip.LocalVipMonitor;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -60,17 +62,17 @@ record HandoverTrials(
     return completedFuture(request)
         .thenApply(HandoverMessage::new)
         .thenCompose(in -> apply(from, Step.valueOf(in.text()), in.text()))
-        .thenApply(
-            its ->
-                HandoverMessage.encode(
-                    request[0],
-                    its.verifiable(),
-                    its.holdsVip(),
-                    its.promoted(),
-                    its.missing(),
-                    its.move().limitMs(),
-                    its.move().pending(),
-                    its.move().failure()));
+        .thenApply(its -> encode(request[0], its));
+  }
+
+  private static byte[] encode(byte tag, Observation its) {
+    List<Object> fields =
+        new ArrayList<>(List.of(its.verifiable(), its.holdsVip(), its.promoted(), its.missing()));
+    Move move = its.move();
+    if (!move.equals(Move.NONE)) {
+      fields.addAll(List.of(move.limitMs(), move.pending(), move.failure()));
+    }
+    return HandoverMessage.encode(tag, fields.toArray());
   }
 
   /** Returns whether the member takes part in trials, as releases before 1.2.0 do not. */
@@ -102,7 +104,7 @@ record HandoverTrials(
         new Observation(true, its != null && its.holdsVip(), promoted, "", Move.NONE));
   }
 
-  /** Release 1.2.0 does not send these fields. */
+  /** Only a member with a script for a floating IP sends these fields. */
   private static Move readMove(HandoverMessage in) {
     return in.hasMore() ? new Move(in.number(), in.flag(), in.text()) : Move.NONE;
   }
