@@ -83,7 +83,7 @@ class SnapshotShowTest {
     assertThat(run("snapshot", "show", file)).isEqualTo(ExitCode.OK);
     assertThat(out.toString(StandardCharsets.UTF_8))
         .startsWith(
-            "5 HTTP sessions and 1 recent entries of cluster prod at log index 2, saved by lb1 at"
+            "5 HTTP sessions, 1 recent entries of cluster prod at log index 2, saved by lb1 at"
                 + " 1970-01-01T00:01:17Z\n")
         .containsPattern("http +shop +3\n")
         .containsPattern("http +blog +2\n")

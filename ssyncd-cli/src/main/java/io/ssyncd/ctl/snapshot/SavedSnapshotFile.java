@@ -2,6 +2,7 @@ package io.ssyncd.ctl.snapshot;
 
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
+import io.ssyncd.ctl.args.RecordKindLabels;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.daemon.control.api.ExitCode;
@@ -18,9 +19,11 @@ import java.io.InputStream;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * A verified file that {@code ssyncdctl snapshot save} wrote.
@@ -87,27 +90,30 @@ record SavedSnapshotFile(SavedTable header, List<String> services) {
     return summarizeSnapshot(saved, kind -> true);
   }
 
+  /** Names only the kinds that have records, and HAProxy's first. */
   static String summarizeSnapshot(SnapshotHeader saved, Predicate<Kind> listed) {
-    StringBuilder others = new StringBuilder();
-    for (Kind kind : Kind.values()) {
-      if (!kind.isReadByAll()
-          && listed.test(kind)
-          && saved.otherCounts().containsKey(kind.word())) {
-        others
-            .append(", ")
-            .append(saved.otherCounts().get(kind.word()))
-            .append(' ')
-            .append(kind.word());
-      }
-    }
-    return saved.http()
-        + " HTTP sessions and "
-        + saved.recent()
-        + " recent entries"
-        + others
+    List<String> counts =
+        Stream.of(Kind.values())
+            .filter(kind -> listed.test(kind) && count(saved, kind) > 0)
+            .sorted(Comparator.comparing(kind -> kind != Kind.HAPROXY && !kind.isOverride()))
+            .map(
+                kind ->
+                    count(saved, kind)
+                        + " "
+                        + RecordKindLabels.forRecordKind(kind.word()).recordsNoun())
+            .toList();
+    return (counts.isEmpty() ? "0 records" : String.join(", ", counts))
         + " of cluster "
         + TerminalEscaper.escape(saved.cluster())
         + " at log index "
         + saved.index();
+  }
+
+  private static long count(SnapshotHeader saved, Kind kind) {
+    return switch (kind) {
+      case HTTP -> saved.http();
+      case RECENT -> saved.recent();
+      default -> saved.otherCounts().getOrDefault(kind.word(), 0L);
+    };
   }
 }

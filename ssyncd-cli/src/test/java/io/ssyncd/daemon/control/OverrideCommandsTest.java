@@ -240,7 +240,10 @@ class OverrideCommandsTest {
     node.commitLocalOverrides();
     assertThat(run("snapshot save " + file)).isEqualTo(ExitCode.OK);
     run("snapshot show " + file);
-    assertThat(out).contains("3 haproxy-server, 3 haproxy-map", "\nhaproxy-server web ");
+    assertThat(out)
+        .startsWith("3 server overrides, 3 map overrides")
+        .contains("\nhaproxy-server web ")
+        .doesNotContain("0 recent");
     run("overrides reset web/s1 deny.acl --yes");
     SERVERS.change("api", "s1 state", "drain", "ready", "");
     run("overrides list --reveal");
@@ -249,7 +252,7 @@ class OverrideCommandsTest {
     assertThat(run("snapshot restore --yes " + file)).isEqualTo(ExitCode.OK);
     assertThat(err)
         .contains("newer than the file: 0\n", "their kind: 6\n")
-        .doesNotContain("haproxy-");
+        .doesNotContain("server overrides", "map overrides");
     run("overrides list --reveal");
     assertThat(out).isEqualTo(live);
     run("history --limit 1 token");
