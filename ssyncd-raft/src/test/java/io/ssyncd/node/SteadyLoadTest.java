@@ -93,6 +93,23 @@ class SteadyLoadTest extends PromotionFixture {
             each -> MemberStatusCodec.decode(each).readiness().describe().contains("crashed"));
   }
 
+  /** A crash also ends the load, and HAProxy's link reports it only after a grace period of 1 s. */
+  @ParameterizedTest
+  @ValueSource(ints = {1000, 1080, 1160, 1240, 1320, 1400})
+  void reportsACrashThatEndedTheLoadBeforeTheNextTick(int loadMs) throws Exception {
+    startAndSettle(/* writesOnCommit= */ true);
+    commitFor(loadMs, STEP_MS);
+    time.runFor(Duration.ofMillis(1_100));
+    List<byte[]> messages = recordStatusMessagesOf("a");
+
+    cluster.farmEndpoint("a").readiness = Readiness.unavailable("the proxy has crashed");
+    time.runFor(Duration.ofMillis(125));
+
+    assertThat(messages)
+        .anyMatch(
+            each -> MemberStatusCodec.decode(each).readiness().describe().contains("crashed"));
+  }
+
   @Test
   void timedStandbySyncDoesNotWaitForATick() throws Exception {
     startAndSettle(/* writesOnCommit= */ false);

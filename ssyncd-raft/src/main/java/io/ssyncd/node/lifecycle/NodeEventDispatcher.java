@@ -30,12 +30,18 @@ import org.slf4j.LoggerFactory;
  * receives no event. It then ticks only twice a second, and otherwise at every wake-up.
  *
  * <p>A batch of records is not an event, and never wakes the node thread. Batches show that clients
- * are active, so the wake-ups of the next second check for failures between the ticks.
+ * are active, so the wake-ups of the next two seconds check for failures between the ticks.
  */
 public final class NodeEventDispatcher
     implements LogListener, TableListener, LocalFeedRegistry.FeedStartStopListener {
-  /** How long an event or a batch counts as recent. An event's effects may take several ticks. */
+  /** How long an event counts as recent. Its effects may take several ticks. */
   private static final long RECENT_NANOS = Duration.ofSeconds(1).toNanos();
+
+  /**
+   * How long a batch shows that clients are active. A proxy's crash ends the batches, so this must
+   * exceed the second for which an endpoint takes a lost connection for a reload.
+   */
+  private static final long ACTIVE_NANOS = Duration.ofSeconds(2).toNanos();
 
   /**
    * Shortens all intervals. An idle tick's status message then leaves just before the periodic
@@ -80,7 +86,7 @@ public final class NodeEventDispatcher
     nextStatusNanos = now;
     refreshedNanos = now;
     tickedNanos = now;
-    lastBatchNanos = now - RECENT_NANOS;
+    lastBatchNanos = now - ACTIVE_NANOS;
   }
 
   private static long shortened(Duration interval) {
@@ -121,7 +127,7 @@ public final class NodeEventDispatcher
     }
     boolean urgent =
         now - lastEventNanos < RECENT_NANOS
-            || now - lastBatchNanos < RECENT_NANOS
+            || now - lastBatchNanos < ACTIVE_NANOS
             || parts.cluster.holdsVip()
             || parts.replication.feeds().isActiveActive()
             || parts.replication.hasTimedStandbySync();
@@ -152,7 +158,7 @@ public final class NodeEventDispatcher
       }
       parts.leadership.renewLease(status);
     }
-    if (now - lastBatchNanos >= RECENT_NANOS) {
+    if (now - lastBatchNanos >= ACTIVE_NANOS) {
       return true;
     }
     parts.health.recompute();
