@@ -280,9 +280,8 @@ public final class StandbySyncScheduler implements TableListener {
     boolean fillsProxy = feed.needsInitialProxyWrite();
     boolean mayHaveClients =
         feed.feed().kind().isProxy() ? proxyMayHaveClients : vip.get().mayReceiveClients();
-    CancellableTask<List<ScopeReport>> write =
-        feed.startWrite(
-            table, new StandbySyncAbortCheck(feed, proxyMayHaveClients), mayHaveClients);
+    StandbySyncAbortCheck abortCheck = new StandbySyncAbortCheck(feed, proxyMayHaveClients);
+    CancellableTask<List<ScopeReport>> write = feed.startWrite(table, abortCheck, mayHaveClients);
     if (!mayWrite(feed.localFeed())) {
       // This member stopped being a follower while the write was being started. The thread that
       // handled the role change could not see the write yet, so cancel it here.
@@ -300,7 +299,11 @@ public final class StandbySyncScheduler implements TableListener {
                           } else {
                             budget.recordUsage(write.cpuNanos(), runtime.nanoTime());
                           }
-                          feed.onWriteEnded(reports);
+                          if (reports == null && (write.isCancelled() || abortCheck.hasAborted)) {
+                            feed.onWriteCancelled();
+                          } else {
+                            feed.onWriteEnded(reports);
+                          }
                           startWriteBetweenTicks(feed);
                         }));
   }
@@ -315,6 +318,9 @@ public final class StandbySyncScheduler implements TableListener {
 
     private final boolean serving;
 
+    /** Set on the writer's thread. A sink can also stop a write by itself, which is a failure. */
+    volatile boolean hasAborted;
+
     StandbySyncAbortCheck(StandbySyncTracker feed, boolean serving) {
       this.serving = serving;
       this.feed = feed;
@@ -323,7 +329,11 @@ public final class StandbySyncScheduler implements TableListener {
 
     @Override
     public boolean holds() {
-      return mayWrite(feed.localFeed()) && (serving || !hasProxyReceivedTrafficDuringWrite());
+      if (mayWrite(feed.localFeed()) && (serving || !hasProxyReceivedTrafficDuringWrite())) {
+        return true;
+      }
+      hasAborted = true;
+      return false;
     }
 
     @Override

@@ -262,10 +262,20 @@ final class StandbySyncTracker {
   }
 
   /**
+   * Records that this member stopped a write. A write of all records is then due at once. A backoff
+   * would withhold changes unnoticed, because a cancellation does not lower the member's readiness.
+   */
+  synchronized void onWriteCancelled() {
+    write = null;
+    fullSyncNeeded = true;
+    retryDelay = Duration.ZERO;
+  }
+
+  /**
    * Records the end of a write and schedules the next one.
    *
-   * @param reports the write's results, or null if it failed or was cancelled. After null, the next
-   *     write covers all records.
+   * @param reports the write's results, or null if it failed. After null, the next write covers all
+   *     records.
    */
   synchronized void onWriteEnded(@Nullable List<ScopeReport> reports) {
     write = null;

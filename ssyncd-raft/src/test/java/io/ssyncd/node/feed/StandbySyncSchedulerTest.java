@@ -110,9 +110,11 @@ class StandbySyncSchedulerTest {
   }
 
   private void tick(boolean quorum) {
-    runOnLoop(
-        () ->
-            scheduler.tick(new LogStatus(Role.FOLLOWER, "a", 1, 1, 1, quorum), NodeState.FOLLOWER));
+    runOnLoop(() -> scheduler.tick(followerStatus(quorum), NodeState.FOLLOWER));
+  }
+
+  private static LogStatus followerStatus(boolean quorum) {
+    return new LogStatus(Role.FOLLOWER, "a", 1, 1, 1, quorum);
   }
 
   private void commit(Kind kind) {
@@ -228,6 +230,44 @@ class StandbySyncSchedulerTest {
     tick(/* quorum= */ false);
     commit(Kind.HAPROXY);
     assertWriteCounts(1, 1);
+  }
+
+  @Test
+  void writeThatAnElectionCancelledIsRepeatedAsSoonAsThisMemberFollows() {
+    start(DEFAULTS);
+    CompletableFuture<Void> gate = startBlockedWrite();
+    scheduler.cancelStandbySyncUnlessFollower(Role.CANDIDATE);
+    assertWriteCounts(2, 1);
+
+    gate.complete(null);
+    tick(/* quorum= */ true);
+    assertWriteCounts(3, 1);
+  }
+
+  @Test
+  void writeThatALostQuorumStoppedIsRepeatedAsSoonAsThisMemberFollows() {
+    start(DEFAULTS);
+    runOnLoop(
+        () -> {
+          commit(Kind.HAPROXY);
+          scheduler.tick(followerStatus(/* quorum= */ true), NodeState.FOLLOWER);
+          scheduler.tick(followerStatus(/* quorum= */ false), NodeState.FOLLOWER);
+        });
+    assertWriteCounts(1, 1);
+
+    tick(/* quorum= */ true);
+    assertWriteCounts(2, 1);
+  }
+
+  @Test
+  void failedWriteWaitsForTheBackoff() {
+    start(DEFAULTS);
+    haproxy.failures.set(1);
+    commit(Kind.HAPROXY);
+    assertWriteCounts(2, 1);
+
+    tick(/* quorum= */ true);
+    assertWriteCounts(2, 1);
   }
 
   @Test
