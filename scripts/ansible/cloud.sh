@@ -4,14 +4,18 @@
 : "${top:?}" "${target:?}" "${work:?}" "${net:?}"
 provider=
 
+drop_multicast() {
+  on_control nft 'table bridge cloud {
+    chain forward { type filter hook forward priority 0; ip daddr 224.0.0.0/4 drop; ip6 daddr ff02::12 drop; }
+  }'
+}
+
 # Also writes the operator's script, with the line ends of a Windows editor, and adds it to the inventory.
 start_cloud() {
   vip=203.0.113.5
   mkdir "$work/api"
   on_control sysctl -q net.ipv4.ip_forward=1 net.ipv4.conf.{all,lan}.send_redirects=0
-  on_control nft 'table bridge cloud {
-    chain forward { type filter hook forward priority 0; ip daddr 224.0.0.0/4 drop; ip6 daddr ff02::12 drop; }
-  }'
+  drop_multicast
   ip netns exec "$net" python3 "$top/scripts/ansible/provider.py" "$work/api" "$vip" 2>"$target/provider.log" &
   provider=$!
   sed 's/$/\r/' >"$work/move.sh" <<'END'
@@ -191,4 +195,49 @@ END
   take_over "lb2 takes over slowly" lb2
   check_interruption 500
   check_arrivals
+}
+
+test_one_vip_each() {
+  [ "$(for host in lb2 lb3; do ip -n "$net-$host" -o address | grep -o '10.0.0.10[01]'; done | xargs)" = "10.0.0.100 10.0.0.101" ]
+}
+
+# The witness sorts first, and has none of the balancers' variables.
+unicast() {
+  cp "$top/deploy/examples/haproxy-active.cfg" "$work/haproxy.cfg"
+  fresh_hosts lb1 lb2 lb3 lb4
+  drop_multicast
+  sed -i '/ssyncd_vip:/d; /^    lb1:/s/}/, ssyncd_witness: true}/' "$work/inventory.yml"
+  cat >>"$work/inventory.yml" <<END
+  children:
+    balancers:
+      hosts: {lb2: {}, lb3: {}}
+      vars:
+        ssyncd_haproxy: active-active
+        ssyncd_vip: [10.0.0.100/24, 10.0.0.101/24]
+        ssyncd_unicast: true
+        ssyncd_settings: {haproxy: {summed-tables: [rates]}}
+END
+  succeeds "--check works on fresh hosts" --check
+  holds "it prints the lines for haproxy.cfg" grep -q 'peer ssyncd /nonexistent' "$log"
+  succeeds "a witness may know the VIPs of a keepalived.conf that the balancers keep" --check \
+    -e '{ssyncd_vip: [10.0.0.101/24, 10.0.0.100/24], ssyncd_foreign_keepalived: "{{ \"stop\" if ssyncd_witness else \"keep\" }}"}'
+  succeeds "the playbook sets up two balancers and a witness"
+  holds "a balancer reports the result" grep -q '^ok: .lb2' <(sed -n '/Show the final status/,$p' "$log")
+  holds "the cluster is healthy" healthy
+  holds "each balancer holds one VIP" until_true 30 test_one_vip_each
+
+  cp "$work/inventory.yml" "$work/before.yml"
+  sed -i 's/lb3/lb4/; s/10.0.0.3}/10.0.0.4}/' "$work/inventory.yml"
+  refuses "one run does not replace a running balancer" 'remove lb3 in the next' -e '{ssyncd_remove: [lb3]}'
+
+  # This is a new instance behind the name or the NAT address of the old one.
+  destroy_host lb3
+  holds "a fresh host boots in place of lb3" start_hosts lb3
+  ip -n "$net-lb3" address add 10.0.0.33/24 dev eth0
+  sed '/^    lb3:/s/}/, ssyncd_vrrp_address: 10.0.0.33}/' "$work/before.yml" >"$work/inventory.yml"
+  succeeds "the playbook restores that member with another VRRP address"
+  is "it has never taken the VIP of lb2" "$(on lb3 journalctl | grep -c '(VIP_1) Entering MASTER')" 0
+  holds "the cluster is healthy" healthy
+  holds "each balancer holds one VIP" until_true 30 test_one_vip_each
+  on_control nft delete table bridge cloud
 }

@@ -32,6 +32,8 @@ class Section:
     kind: str
     mode: str
     serves_clients: bool = False
+    # A probe of the daemon's own /ready would keep a withdrawn balancer withdrawn.
+    relays_readiness: bool = False
     binds: list[list[str]] = field(default_factory=list)
 
 
@@ -74,7 +76,9 @@ def parse(files: list[Path]) -> list[Section]:
                 sections[-1].binds.append(words[1:])
             elif words[0] in SERVES_CLIENTS or words[:2] == ["http-request", "redirect"]:
                 sections[-1].serves_clients = True
-    return [each for each in sections if each.kind in ("frontend", "listen") and each.serves_clients]
+            if words[:3] == ["http-request", "set-path", "/ready"] or words[0] == "server" and "".join(words[2:3]).endswith(":7780"):
+                sections[-1].relays_readiness = True
+    return [each for each in sections if each.kind in ("frontend", "listen") and each.serves_clients and not each.relays_readiness]
 
 
 def request(address: str, port: int, options: list[str]) -> str:
@@ -121,6 +125,7 @@ def check(host: str, port: str, mode: str, options: list[str], balancer: str, vi
 
 def main(balancer: str, *vips: str) -> None:
     results: dict[str, dict[str, object]] = {}
+    problems_on_vip: dict[str, str] = {}
     for section in parse(find_configuration()):
         for addresses, *options in section.binds:
             for found in filter(None, map(NETWORK_ADDRESS.fullmatch, addresses.split(","))):
@@ -128,6 +133,11 @@ def main(balancer: str, *vips: str) -> None:
                 is_loopback = host.startswith("127.") or host in ("::1", "localhost")
                 if not is_loopback and not protocol.startswith("quic") and "probe" not in results.get(port, {}):
                     results[port] = check(host, port, section.mode, options, balancer, list(vips))
+                    if "probe" in results[port] and vips and host not in vips[1:]:
+                        problems_on_vip[port] = request(vips[0], int(port), options)
+    # The daemon also probes the VIP, on which a firewall may admit fewer ports. A new site's VIP responds on none yet.
+    if not all(problems_on_vip.values()):
+        results.update({port: {"port": port, "problem": problem} for port, problem in problems_on_vip.items() if problem})
     print(json.dumps(list(results.values())))
 
 

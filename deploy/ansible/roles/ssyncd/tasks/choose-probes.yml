@@ -15,13 +15,17 @@
          | map(attribute='stdout_lines') | flatten }}
     recorded: "{{ heads | select('match', ssyncd_probes_comment) | list }}"
     # A cluster whose HAProxy was not ready at setup gets another try.
-    chooses: "{{ ssyncd_header not in heads or recorded | unique == [ssyncd_probes_comment ~ '{}'] }}"
+    chooses: >-
+      {{ (ssyncd_header not in heads or recorded | unique == [ssyncd_probes_comment ~ '{}']) and not ssyncd_pound_farms and not ssyncd_nft_maps }}
     balancers: "{{ ssyncd_members | rejectattr('witness') | list }}"
     tried: "{{ balancers | map(attribute='host') | map('extract', hostvars) | map(attribute='ssyncd_listeners', default={'stdout': '[]'}) | list }}"
   block:
-    - name: Keep the recorded probes
+    - name: Keep the recorded probes, except those of a removed VIP
       ansible.builtin.set_fact:
-        ssyncd_found_probes: "{{ recorded | sort | first | replace(ssyncd_probes_comment, '') | from_json }}"
+        ssyncd_found_probes: "{{ probes | reject('in', obsolete) | items2dict }}"
+      vars:
+        probes: "{{ recorded | sort | first | replace(ssyncd_probes_comment, '') | from_json | dict2items }}"
+        obsolete: "{{ probes | selectattr('value.vip', 'defined') | rejectattr('value.vip', 'in', ssyncd_client_addresses) | list }}"
       when: recorded | length > 0
 
     - name: Try HAProxy's listeners

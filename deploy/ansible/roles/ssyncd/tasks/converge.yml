@@ -8,6 +8,12 @@
   run_once: true # noqa: run-once
   when: ssyncd_uses_tls
 
+- name: Send advertisements to the new balancers before their keepalived starts
+  ansible.builtin.import_tasks: add-peers.yml
+  when:
+    - ssyncd_unicast | bool and ssyncd_runs_keepalived and ssyncd_found.keepalived == 'managed' and ssyncd_found.keepalived_active
+    - ssyncd_found.peers | trim | length > 0 and ssyncd_unicast_peers | difference(ssyncd_found.peers.split()) | length > 0
+
 - name: Change keepalived before the daemons
   ansible.builtin.include_tasks: take-over.yml
   when: ssyncd_keepalived_first
@@ -90,4 +96,4 @@
 
 - name: Report the result
   ansible.builtin.import_tasks: summarise.yml
-  when: inventory_hostname == ssyncd_hosts[0]
+  when: inventory_hostname == ssyncd_first_balancer.host

@@ -8,8 +8,10 @@
       {{ ssyncd_group }}. If they belong to different clusters, follow "Several clusters" in docs/guides/ansible.md.
     quiet: true
   vars:
-    reference: "{{ (ssyncd_members | rejectattr('witness') | list + ssyncd_members) | first }}"
-    # A witness need not know the VIP.
-    of_witness: "{{ ['ssyncd_cluster_name'] + (['ssyncd_vip', 'ssyncd_floating_ip_static'] if ssyncd_vips else []) }}"
+    reference: "{{ ssyncd_first_balancer }}"
+    # A witness need not know the VIPs, nor the variables that decide whether their order matters.
+    known_vips: "{{ [ssyncd_self, reference] | map(attribute='shared.ssyncd_vip') | select | map('sort') | list }}"
+    of_witness: >-
+      {{ ['ssyncd_cluster_name'] + (['ssyncd_floating_ip_static'] if ssyncd_vips else []) + (['ssyncd_vip'] if known_vips[:1] != known_vips[-1:] else []) }}
     compared: "{{ of_witness if ssyncd_self.witness else ssyncd_self.shared | list }}"
     differing: "{{ ssyncd_self.shared.items() | reject('in', reference.shared.items() | list) | map('first') | select('in', compared) | list }}"

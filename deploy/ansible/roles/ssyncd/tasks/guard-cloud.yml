@@ -13,6 +13,17 @@
     advertised: "{{ ssyncd_advertised_addresses }}"
   when: ssyncd_unicast | bool and ssyncd_runs_keepalived
 
+- name: Check that a new active-active balancer will hear every other one
+  ansible.builtin.assert:
+    that: leaving | length == 0
+    fail_msg: >-
+      The role cannot add this host to the unicast peers of {{ leaving | join(' and ') }}, so two balancers would hold one VIP.
+      Add this host in one run, and remove {{ leaving | join(' and ') }} in the next.
+    quiet: true
+  vars:
+    leaving: "{{ ssyncd_cluster.members | selectattr('reachable') | rejectattr('witness') | map(attribute='name') | intersect(ssyncd_remove) }}"
+  when: ssyncd_unicast | bool and ssyncd_runs_keepalived and ssyncd_active_active and ssyncd_has_cluster and not ssyncd_is_member
+
 # Role defaults are not in hostvars, so a variable that is there has been set on purpose.
 - name: Check that a site with unicast keeps its VRRP and its script
   ansible.builtin.assert:

@@ -83,7 +83,7 @@
 
 - name: Choose the default probes
   ansible.builtin.include_tasks: choose-probes.yml
-  when: ssyncd_has_default_probes and ssyncd_haproxy_mode != 'none' and not ssyncd_pound_farms and not ssyncd_nft_maps
+  when: ssyncd_has_default_probes and ssyncd_haproxy_mode != 'none'
 
 - name: Derive the daemon's settings
   ansible.builtin.set_fact:

@@ -32,7 +32,7 @@
 - name: Show what the proxy's configuration needs
   ansible.builtin.debug:
     msg: "{{ (lookup('template', 'proxy-lines.j2') | default('', true)).splitlines() + ssyncd_unprobed | default([]) }}"
-  run_once: true # noqa: run-once
+  when: inventory_hostname == ssyncd_first_balancer.host
 
 - name: Report a change of the trusted CAs
   ansible.builtin.import_tasks: trust.yml

@@ -39,12 +39,6 @@
     step: package
   when: plans | map(attribute='package') is any
 
-- name: Send advertisements to the new balancers
-  ansible.builtin.import_tasks: add-peers.yml
-  when:
-    - ssyncd_unicast | bool and ssyncd_runs_keepalived and ssyncd_found.keepalived == 'managed' and ssyncd_found.keepalived_active
-    - ssyncd_is_member and ssyncd_unicast_peers | difference(ssyncd_found.peers.split()) | length > 0
-
 - name: Add the new members
   ansible.builtin.include_tasks: take-turns.yml
   vars:

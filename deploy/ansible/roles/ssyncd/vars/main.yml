@@ -14,6 +14,7 @@ ssyncd_floating_ip_path: "{{ ssyncd_floating_ip_script | expanduser | realpath }
 ssyncd_hosts: "{{ groups[ssyncd_group] | sort }}"
 ssyncd_members: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_self') }}"
 ssyncd_balancers: "{{ ssyncd_members | rejectattr('witness') | map(attribute='name') }}"
+ssyncd_first_balancer: "{{ (ssyncd_members | rejectattr('witness') | list + ssyncd_members) | first }}"
 ssyncd_all_found: "{{ ssyncd_hosts | map('extract', hostvars, 'ssyncd_found') }}"
 ssyncd_host_addresses: >-
   {{ ssyncd_hosts | map('extract', hostvars, ['ansible_facts', 'all_ipv4_addresses']) | flatten
