@@ -43,6 +43,8 @@ fi
 if [ -z "${LC_ALL:-}${LC_CTYPE:-}${LANG:-}" ]; then
   export LC_CTYPE=C.UTF-8
 fi
+# Java reports the cause of an I/O error only as libc's message, so that must stay untranslated. LANGUAGE overrides LC_ALL for it.
+export LANGUAGE=C
 
 # jnr and netty call native code; netty and kryo use sun.misc.Unsafe.
 java_flags="--enable-native-access=ALL-UNNAMED"
