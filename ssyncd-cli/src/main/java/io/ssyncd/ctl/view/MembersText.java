@@ -1,6 +1,7 @@
 package io.ssyncd.ctl.view;
 
 import io.ssyncd.cli.BalancerSummary;
+import io.ssyncd.cli.ReadinessSummary;
 import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.ctl.terminal.TextGrid;
@@ -36,22 +37,29 @@ public final class MembersText {
     return grid.toString();
   }
 
-  /** Formats the members of an active-active cluster for {@code status} and {@code top}. */
-  static String formatBalancers(ClusterView status, int maxRows) {
+  /**
+   * Formats the members of an active-active cluster.
+   *
+   * @param withReadiness shows readiness instead of reachability, and narrows the address
+   */
+  static String formatBalancers(ClusterView status, int maxRows, boolean withReadiness) {
     List<MemberView> members = status.members();
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("MEMBER", 14),
             TextGrid.leftAlignedColumn("ROLE", 9),
-            TextGrid.leftAlignedColumn("UP", 3),
+            withReadiness
+                ? TextGrid.leftAlignedColumn("READINESS", 11)
+                : TextGrid.leftAlignedColumn("UP", 3),
             TextGrid.leftAlignedColumn("CLIENTS", 12),
             TextGrid.leftAlignedColumn("LAG", 8),
-            TextGrid.leftAlignedColumn("ADDRESS", 29));
+            TextGrid.leftAlignedColumn("ADDRESS", withReadiness ? 21 : 29));
     for (MemberView member : members.subList(0, Math.min(maxRows, members.size()))) {
+      String up = member.reachable() ? "yes" : "NO";
       grid.addRowWrappingLastCell(
           member.name(),
           roleLabel(member),
-          member.reachable() ? "yes" : "NO",
+          withReadiness ? ReadinessSummary.formatFailoverReadiness(member) : up,
           BalancerSummary.describeClients(member),
           BalancerSummary.describeLag(status, member),
           member.address());

@@ -65,7 +65,9 @@ public final class StatusText {
     }
     if (!status.members().isEmpty()) {
       if (status.isActiveActive()) {
-        text.out.append('\n').append(MembersText.formatBalancers(status, maxRows));
+        text.out
+            .append('\n')
+            .append(MembersText.formatBalancers(status, maxRows, /* withReadiness= */ false));
       } else {
         text.appendMemberTable();
       }

@@ -112,7 +112,7 @@ public final class TopScreenFormatter {
 
   private void appendMemberTable() {
     if (top.isActiveActive()) {
-      out.append(MembersText.formatBalancers(top, MAX_MEMBERS));
+      out.append(MembersText.formatBalancers(top, MAX_MEMBERS, /* withReadiness= */ true));
       return;
     }
     TextGrid grid =

@@ -182,6 +182,7 @@ class ActiveGuideTest {
         .doesNotContainIgnoringCase("standby", "failover", "take over");
     assertThat(ctl(follower, 0, "top", "--once", "--interval", "1s"))
         .contains("3 of 3 balancers", "CLIENTS")
+        .containsPattern("follower +ready +serving ")
         .doesNotContainIgnoringCase("standby", "failover");
     for (JsonNode report : List.of(json(follower, "status"), json(follower, "top", "--once"))) {
       assertThat(report.path("members").findValues("balancer"))
