@@ -62,11 +62,6 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
     return completions.iterator();
   }
 
-  /** Returns whether scripts for the legacy C++ tool may parse the output for this kind. */
-  public static boolean isLegacy(String kind) {
-    return List.of(HTTP, RECENT, NFT).contains(kind);
-  }
-
   /**
    * Returns the command-line names of all record kinds, such as {@code http}, including kinds that
    * are not built into ssyncd.

@@ -21,8 +21,9 @@ public final class DaemonExitWaiter {
    *
    * @param response the daemon's response to the shutdown request, which supplies the process ID
    *     and the extra time
+   * @return a sentence that tells the operator whether the process has exited
    */
-  public static void awaitExit(CliContext context, QuitResponse response) {
+  public static String awaitExit(CliContext context, QuitResponse response) {
     long pid = response.pid();
     long deadlineNanos = System.nanoTime() + TIMEOUT.plusSeconds(response.delaySeconds()).toNanos();
     try (TerminalProgressLine unused = context.startProgress("waiting for the daemon to exit")) {
@@ -32,6 +33,9 @@ public final class DaemonExitWaiter {
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
+    return pid > 0 && !isRunning(pid)
+        ? "The daemon on this host has stopped."
+        : "The daemon on this host is still shutting down.";
   }
 
   /**

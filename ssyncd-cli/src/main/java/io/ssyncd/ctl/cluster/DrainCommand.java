@@ -60,13 +60,12 @@ public final class DrainCommand extends BaseCommand {
             .put("timeoutSeconds", timeout.toSeconds());
     DaemonResponse response = context.sendRequestAndShowProgress(request, "draining");
     DrainResponse handover = response.as(DrainResponse.class);
-    DaemonExitWaiter.awaitExit(context, handover.quit());
+    String result = DaemonExitWaiter.awaitExit(context, handover.quit());
     if (context.isJsonOutput()) {
       context.printJson(response.result());
     } else if (handover.successor().isPresent()) {
       context.printUtf8(
-          TerminalEscaper.escape(handover.successor().get())
-              + " is serving. The daemon on this host is shutting down.\n");
+          TerminalEscaper.escape(handover.successor().get()) + " is serving. " + result + "\n");
     } else {
       context.printUtf8(
           "The daemon on this host is shutting down because of --force.\n"

@@ -22,11 +22,11 @@ public final class QuitCommand extends BaseCommand {
   @Override
   protected int run(CliContext context) throws ControlException {
     DaemonResponse response = context.sendRequest(CliContext.newRequest("quit"));
-    DaemonExitWaiter.awaitExit(context, response.as(QuitResponse.class));
+    String result = DaemonExitWaiter.awaitExit(context, response.as(QuitResponse.class));
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(response.result());
     } else if (context.isInteractive()) {
-      context.printUtf8("The daemon on this host is shutting down.\n");
+      context.printUtf8(result + "\n");
     }
     return response.exitCode();
   }

@@ -45,8 +45,7 @@ final class RecordListing {
     // Scripts for the legacy tool also parse standard error, so they get no notice of an empty
     // listing. The exception is a named nftables map, where the notice may reveal a mistyped name.
     boolean namesMap = kind.equals(RecordKindArgument.NFT) && scope.isPresent();
-    boolean newerText = !RecordKindArgument.isLegacy(kind) && !context.isJsonOutput();
-    if (!hasItems && (namesMap || newerText || context.isInteractive())) {
+    if (!hasItems && (namesMap || context.isInteractive())) {
       RecordKindLabels labels = RecordKindLabels.forRecordKind(kind);
       String records =
           scope

@@ -2,7 +2,6 @@ package io.ssyncd.ctl.records;
 
 import io.ssyncd.cli.response.RecordResponses.StartStopResponse;
 import io.ssyncd.ctl.args.RecordKindAndFarmArguments;
-import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -52,12 +51,7 @@ public final class StartCommand extends BaseCommand {
     if (feed.isPoundFarm()) {
       return (wasStopped ? "starting http sync service\n" : "") + "http farm added";
     }
-    if (!wasStopped) {
-      return feed.recordKind() + " sync service is already running";
-    }
-    return RecordKindArgument.isLegacy(feed.recordKind())
-        ? ""
-        : "starting " + feed.recordKind() + " sync service";
+    return wasStopped ? "" : feed.recordKind() + " sync service is already running";
   }
 
   /**

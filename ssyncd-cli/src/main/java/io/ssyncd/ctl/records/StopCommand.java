@@ -19,7 +19,7 @@ import picocli.CommandLine.Mixin;
       "Stops replicating a farm, or all tables or maps of one kind.",
       "Forms: stop haproxy, ${bundle:overrideForms.stop}, stop http FARM, stop recent, stop nft.",
       "The cluster keeps the records that it has already replicated.",
-      "Until the proxy is shut down, status exits with 1."
+      "Until the proxy is shut down or the rules are unloaded, status exits with 1."
     },
     footer = {
       "",

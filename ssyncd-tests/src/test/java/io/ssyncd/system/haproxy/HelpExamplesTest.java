@@ -47,17 +47,17 @@ class HelpExamplesTest {
         List<String> examples = examplesOf(leader, command);
         assertThat(examples.get(0)).doesNotContain("http", "recent", "nft");
         for (String example : examples.stream().filter(each -> !each.contains("http")).toList()) {
-          // The legacy tool's switch printed nothing, so scripts get no text from it.
-          ExitCodeAndOutput result =
-              example.startsWith("switch")
-                  ? runOnTerminal(leader, example)
-                  : leader.runCtl(example.split(" "));
-          assertThat(result.assertSuccess().stdout() + result.stderr()).as(example).isNotBlank();
+          assertThat(runOnTerminal(leader, example).assertSuccess().stdout())
+              .as(example)
+              .isNotBlank();
         }
       }
-      assertThat(leader.runCtl("count", "haproxy", "typo").stderr())
+      assertThat(runOnTerminal(leader, "count haproxy typo").stdout())
           .contains("no records of table typo");
-      assertThat(runOnTerminal(leader, "quit").stdout()).contains("is shutting down");
+      assertThat(leader.runCtl("count", "haproxy", "typo").stderr())
+          .as("the output that cron would mail")
+          .isEmpty();
+      assertThat(runOnTerminal(leader, "quit").stdout()).contains("has stopped");
     }
   }
 
