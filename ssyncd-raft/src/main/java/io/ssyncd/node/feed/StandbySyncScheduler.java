@@ -318,7 +318,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     private final boolean serving;
 
-    /** Set on the writer's thread. A sink can also stop a write by itself, which is a failure. */
+    /** Set on the writer's thread. A write that the sink stops by itself waits for the backoff. */
     volatile boolean hasAborted;
 
     StandbySyncAbortCheck(StandbySyncTracker feed, boolean serving) {

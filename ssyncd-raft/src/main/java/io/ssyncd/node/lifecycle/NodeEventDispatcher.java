@@ -39,7 +39,7 @@ public final class NodeEventDispatcher
 
   /**
    * How long a batch shows that clients are active. A proxy's crash ends the batches, so this must
-   * exceed the second for which an endpoint takes a lost connection for a reload.
+   * exceed the grace period of 1 s, after which HAProxy's link reports a lost connection.
    */
   private static final long ACTIVE_NANOS = Duration.ofSeconds(2).toNanos();
 
