@@ -44,8 +44,9 @@ rehearse() {
   # shellcheck disable=SC2086 # flags are words
   if [ "$1" = ssyncd ]; then
     mkdir "$work/play"
-    "$java" $java_flags $netty_flags -XX:TieredStopAtLevel=1 -XX:+UseG1GC -Xmx512m -Xshare:off \
-      "-XX:DumpLoadedClassList=$work/loaded" -cp "$class_path" io.ssyncd.daemon.DaemonCdsTrainingRun "$work/play" || return
+    # The alias keeps the paths of the Unix sockets within 107 bytes, wherever ssyncd is built or installed.
+    (cd "$work/play" && exec "$java" $java_flags $netty_flags -XX:TieredStopAtLevel=1 -XX:+UseG1GC -Xmx512m -Xshare:off \
+      "-XX:DumpLoadedClassList=$work/loaded" -cp "$class_path" io.ssyncd.daemon.DaemonCdsTrainingRun /proc/self/cwd) || return
     # Java 25 also lists generated classes, and rejects the list if their superclass is in an omitted jar.
     grep -v ' source: ' "$work/loaded" >"$work/classes"
   else

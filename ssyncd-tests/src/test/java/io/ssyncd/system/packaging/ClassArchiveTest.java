@@ -46,7 +46,8 @@ class ClassArchiveTest {
 
   @BeforeEach
   void install() throws Exception {
-    home = dir.resolve("installed");
+    // The training run creates Unix sockets below this directory, whose path is too long for them.
+    home = dir.resolve("installed-" + "x".repeat(100));
     run(
         List.of("cp", "-r", UnpackedDistribution.currentBuild().home().toString(), home.toString()),
         0);
