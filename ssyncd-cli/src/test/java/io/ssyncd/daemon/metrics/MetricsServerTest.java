@@ -57,6 +57,7 @@ class MetricsServerTest {
         };
     appender.start();
     logger.addAppender(appender);
+    CompletableFuture<Void> scraping = new CompletableFuture<>();
     CompletableFuture<NodeStatus> status = new CompletableFuture<>();
     InetAddress loopback = InetAddress.getLoopbackAddress();
     try (MetricsServer server =
@@ -65,11 +66,17 @@ class MetricsServerTest {
             new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
             Optional::empty,
             () -> Duration.ZERO,
-            status::join,
+            () -> {
+              scraping.complete(null);
+              return status.join();
+            },
             Map::of,
             () -> LogFigures.NONE)) {
       try (Socket scraper = new Socket(loopback, server.port())) {
         scraper.getOutputStream().write("GET /metrics HTTP/1.0\r\n\r\n".getBytes(US_ASCII));
+        scraping.get(30, TimeUnit.SECONDS);
+        // Only a reset fails the first write, and the server may send its response in one.
+        scraper.setSoLinger(/* on= */ true, 0);
       }
       status.complete(RecordWriteMetricsTest.idleStatus());
 
