@@ -232,7 +232,7 @@ END
 
   # This is a new instance behind the name or the NAT address of the old one.
   destroy_host lb3
-  holds "a fresh host boots in place of lb3" start_hosts lb3
+  start_hosts lb3 || fail "a fresh host boots in place of lb3"
   ip -n "$net-lb3" address add 10.0.0.33/24 dev eth0
   sed '/^    lb3:/s/}/, ssyncd_vrrp_address: 10.0.0.33}/' "$work/before.yml" >"$work/inventory.yml"
   succeeds "the playbook restores that member with another VRRP address"

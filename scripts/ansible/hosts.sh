@@ -65,6 +65,7 @@ on() {
 }
 
 # start_hosts HOST...: boots fresh hosts. HAProxy starts with $work/haproxy.cfg.
+# It must not run in a subshell, because stop_hosts would not know these hosts.
 start_hosts() {
   local host root cgroup
   for host; do
