@@ -318,7 +318,7 @@ public final class StandbySyncScheduler implements TableListener {
 
     private final boolean serving;
 
-    /** Set on the writer's thread. A write that the sink stops by itself waits for the backoff. */
+    /** Whether this check has aborted the write, which is then retried without a backoff. */
     volatile boolean hasAborted;
 
     StandbySyncAbortCheck(StandbySyncTracker feed, boolean serving) {
