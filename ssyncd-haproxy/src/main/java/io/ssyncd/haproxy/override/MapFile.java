@@ -10,11 +10,14 @@ import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiConsumer;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -103,6 +106,28 @@ final class MapFile {
 
   List<MapEntry> entries() {
     return entries;
+  }
+
+  /**
+   * Returns a file in which some keys have other values. They take the place of the key's first
+   * entry, or come last.
+   */
+  MapFile withValues(Map<String, List<String>> values) {
+    Set<String> unplaced = new LinkedHashSet<>(values.keySet());
+    List<MapEntry> result = new ArrayList<>();
+    Consumer<String> add =
+        key ->
+            Objects.requireNonNull(values.get(key))
+                .forEach(value -> result.add(MapEntry.unplaced(key, value)));
+    for (MapEntry entry : entries) {
+      if (!values.containsKey(entry.key())) {
+        result.add(entry);
+      } else if (unplaced.remove(entry.key())) {
+        add.accept(entry.key());
+      }
+    }
+    unplaced.forEach(add);
+    return new MapFile(result);
   }
 
   private List<MapEntry> entriesOf(String key) {

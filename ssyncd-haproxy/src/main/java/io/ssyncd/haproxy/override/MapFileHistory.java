@@ -56,6 +56,11 @@ final class MapFileHistory {
     fileChanged |= watcher.poll(acl, mayRead, nowMs);
   }
 
+  /** See {@link MapFileWatcher#readProblem(long)}. */
+  String readProblem(long nowMs) {
+    return watcher.readProblem(nowMs);
+  }
+
   /** Compares the overrides with a changed file, and forgets the deleted ones. */
   void review(RuntimeState.Overrides overrides, long startedMs) {
     if (!keys.isEmpty() && (fileChanged || keys.size() > 2 * keysAfterReview + SLACK)) {

@@ -2,8 +2,10 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.LoadedFile;
 import java.io.IOException;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Instant;
@@ -54,6 +56,11 @@ final class MapFileWatcher {
   private long readMs;
   private boolean newestIsOnDisk;
 
+  /** Why every read since {@link #failingSinceMs} has failed, or empty. */
+  private String readProblem = "";
+
+  private long failingSinceMs;
+
   MapFileWatcher(String name) {
     this.name = name;
   }
@@ -65,6 +72,14 @@ final class MapFileWatcher {
   /** Returns the version that the last poll found on disk, or null if it is unknown. */
   @Nullable Version current() {
     return newestIsOnDisk ? versions.getFirst() : null;
+  }
+
+  /**
+   * Returns why the file has been unreadable for longer than a deployment explains, or an empty
+   * text. A missing file is no problem, because it can be optional or on HAProxy's own host.
+   */
+  String readProblem(long nowMs) {
+    return nowMs - failingSinceMs >= SETTLE_MS ? readProblem : "";
   }
 
   /**
@@ -92,8 +107,14 @@ final class MapFileWatcher {
             && isSettled(known.digest(), ageMs)
             && read(acl, attributes, ageMs, nowMs);
       }
-    } catch (IOException | InvalidPathException e) {
+    } catch (NoSuchFileException | InvalidPathException e) {
       log.trace("The file {} cannot be watched: {}", name, e.toString());
+      readProblem = "";
+      forgetCurrent();
+    } catch (IOException e) {
+      failingSinceMs = readProblem.isEmpty() ? nowMs : failingSinceMs;
+      readProblem =
+          e instanceof FileSystemException ? e.toString() : String.valueOf(e.getMessage());
       forgetCurrent();
     }
     return false;
@@ -117,8 +138,11 @@ final class MapFileWatcher {
       throws IOException {
     readMs = nowMs;
     String contents = LoadedFile.read(name, Instant.MAX, WatchedMap.MAX_BYTES).contents();
+    readProblem = "";
     if (!attributes.equals(readAttributes())) {
-      throw new IOException("it changed while it was read");
+      // The file has changed during the read, so the next poll reads it again.
+      forgetCurrent();
+      return false;
     }
     // The start of an unfinished line can look like another entry.
     int end = ageMs < SETTLE_MS ? contents.lastIndexOf('\n') + 1 : contents.length();

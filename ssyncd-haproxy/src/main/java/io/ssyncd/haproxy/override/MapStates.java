@@ -226,6 +226,28 @@ final class MapStates implements RuntimeState {
   }
 
   @Override
+  public boolean isGuessed(Scope scope) {
+    WatchedMap map = maps.get(scope);
+    return map != null && !map.baselineProblem.isEmpty();
+  }
+
+  @Override
+  public boolean correctGuesses(List<OverrideRecord> overrides) {
+    Map<Scope, Map<String, List<String>>> corrections = new HashMap<>();
+    for (OverrideRecord each : overrides) {
+      List<String> values = Occurrence.valuesOf(each.occurrences());
+      if (values.equals(configured(each.scope(), each.key()))
+          && !values.equals(each.configured())) {
+        corrections
+            .computeIfAbsent(each.scope(), scope -> new TreeMap<>())
+            .put(each.key(), each.configured());
+      }
+    }
+    corrections.forEach((scope, keys) -> Objects.requireNonNull(maps.get(scope)).correctFile(keys));
+    return !corrections.isEmpty();
+  }
+
+  @Override
   public Relevance relevanceOf(OverrideRecord override) {
     List<String> loaded = configured(override.scope(), override.key());
     if (loaded == null) {
@@ -350,6 +372,18 @@ final class MapStates implements RuntimeState {
       problems.add(
           "Changes that were made before ssyncd began to watch this HAProxy process cannot be detected, because %s. Reload HAProxy, which discards them."
               .formatted(Findings.list(unknown)));
+    }
+    List<String> unreadable = new ArrayList<>();
+    for (WatchedMap map : withinLimits()) {
+      String problem = historyOf(map.scope).readProblem(runtime.currentTimeMillis());
+      if (!problem.isEmpty() && !map.overriddenKeys().isEmpty()) {
+        unreadable.add(problem);
+      }
+    }
+    if (!unreadable.isEmpty()) {
+      problems.add(
+          "ssyncd cannot follow the edits of a file with run-time changes: %s. An entry that you remove from the file can therefore stay in force. Let the daemon's user read the file."
+              .formatted(Findings.list(unreadable)));
     }
     if (!problems.isEmpty()) {
       to.add(

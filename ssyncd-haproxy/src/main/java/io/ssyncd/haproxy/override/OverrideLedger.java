@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -211,13 +212,11 @@ final class OverrideLedger {
     Set<OpaqueKey> keys = outdated.drain();
     // The replica changes meanwhile, but a verdict holds only for the override that was reviewed.
     Map<OpaqueKey, Optional<OverrideRecord>> seen = new HashMap<>();
+    Function<OpaqueKey, Optional<OverrideRecord>> findOnce =
+        key -> seen.computeIfAbsent(key, unseen -> Optional.ofNullable(find(unseen, replica)));
     boolean reviewed =
         state.review(
-            (scope, text) ->
-                seen.computeIfAbsent(
-                        OverrideRecord.recordKey(scope, text),
-                        key -> Optional.ofNullable(find(key, replica)))
-                    .orElse(null),
+            (scope, text) -> findOnce.apply(OverrideRecord.recordKey(scope, text)).orElse(null),
             keys == null || !keys.isEmpty());
     // A hashed key whose record is gone can be found only among the state's keys.
     if (reviewed
@@ -226,6 +225,13 @@ final class OverrideLedger {
             .anyMatch(key -> OverrideRecord.isHashed(key) && replica.get(key) == null)) {
       keys = listAllKeys(replica, state);
     }
+    boolean corrected =
+        state.correctGuesses(
+            keys.stream()
+                .filter(key -> state.isGuessed(key.scope()))
+                .flatMap(key -> findOnce.apply(key).stream())
+                .filter(each -> !each.isReversion() && !each.supersededOn().contains(self))
+                .toList());
     for (OpaqueKey key : keys) {
       reports.remove(key);
       superseded.computeIfPresent(
@@ -248,7 +254,7 @@ final class OverrideLedger {
       state.setWanted(
           key.scope(), text, applies && override != null ? override.occurrences() : null);
     }
-    return reviewed;
+    return reviewed || corrected;
   }
 
   private @Nullable OverrideRecord find(OpaqueKey key, TableView replica) {

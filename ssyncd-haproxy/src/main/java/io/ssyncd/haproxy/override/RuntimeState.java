@@ -106,6 +106,24 @@ interface RuntimeState {
     return false;
   }
 
+  /**
+   * Returns whether the configured values of the scope were taken from HAProxy, because its files
+   * are unknown. They can then include overrides that an earlier run of the daemon wrote.
+   */
+  default boolean isGuessed(Scope scope) {
+    return false;
+  }
+
+  /**
+   * Replaces {@linkplain #isGuessed guessed} values that equal an override with the values that the
+   * override has replaced. Otherwise, the next reload would seem to remove it from the files.
+   *
+   * @return whether the state has changed, so that it must be saved
+   */
+  default boolean correctGuesses(List<OverrideRecord> overrides) {
+    return false;
+  }
+
   default Relevance relevanceOf(OverrideRecord override) {
     return Relevance.CURRENT;
   }

@@ -175,6 +175,15 @@ final class WatchedMap {
         IntStream.range(0, first.size()).mapToObj(i -> split(first.text(i))).toList());
   }
 
+  /** Gives some keys of a guessed file other values. HAProxy's entries stay as they are. */
+  void correctFile(Map<String, List<String>> values) {
+    MapFile corrected = Objects.requireNonNull(file).withValues(values);
+    entries = corrected.place(corrected.entries(), entries);
+    file = corrected;
+    wantedEntries = null;
+    unsavedKeys = null;
+  }
+
   private static boolean isShown(List<MapEntry> list, MapDump dump) {
     return list.size() == dump.size()
         && IntStream.range(0, dump.size()).allMatch(i -> dump.shows(i, list.get(i)));

@@ -527,6 +527,79 @@ class MapOverridesTest extends OverrideFixture {
     assertThat(overrideCount()).isZero();
   }
 
+  private void overrideThreeHosts() throws Exception {
+    run(one, "add", hosts, "new", "1");
+    run(one, "set", hosts, "a", "2");
+    run(one, "del", hosts, "lone");
+    assertThreeHostsAreOverridden();
+  }
+
+  private void assertThreeHostsAreOverridden() throws Exception {
+    assertBoth(hosts, "a 2", "b two words", "b shadowed", "new 1");
+  }
+
+  /** Leaves the daemon of {@code two} with only a dump, which includes its own earlier writes. */
+  private void loseTheStateFileAndEditHosts() throws Exception {
+    two.stopDaemon();
+    Files.delete(directory.resolve("two-data/haproxy-map.state"));
+    Files.writeString(hosts, "# A comment.\n" + Files.readString(hosts));
+    two.startDaemon();
+    assertThreeHostsAreOverridden();
+    assertThat(two.warnings()).contains("has changed since HAProxy loaded it");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void overridesSurviveAReloadAfterTheLoadedFileWasUnknown(boolean processIsNewerThanTheChanges)
+      throws Exception {
+    overrideThreeHosts();
+    if (processIsNewerThanTheChanges) {
+      two.reload();
+    }
+    loseTheStateFileAndEditHosts();
+    two.stopDaemon();
+    two.startDaemon();
+    settle();
+
+    two.reload();
+    one.reload();
+    assertThreeHostsAreOverridden();
+    assertThat(two.warnings()).isEmpty();
+  }
+
+  @Test
+  void aResetUndoesOverridesAlthoughTheLoadedFileIsUnknown() throws Exception {
+    overrideThreeHosts();
+    loseTheStateFileAndEditHosts();
+
+    cluster.offer(new Mutation.ClearScope(new Scope(kind(), hosts.toString())));
+    one.outdatedKeys.addAll();
+    two.outdatedKeys.addAll();
+    settle();
+    assertThat(show(two, hosts)).containsExactlyInAnyOrderElementsOf(show(one, hosts)).hasSize(4);
+    assertThat(overrideCount()).isZero();
+  }
+
+  @Test
+  void anUnreadableFileIsReportedWhileItHasOverrides() throws Exception {
+    run(one, "add", agents, "worse");
+    settle();
+    // Root can read any file, but not a directory.
+    for (Path file : List.of(agents, patterns)) {
+      Files.delete(file);
+      Files.createDirectory(file);
+    }
+    eventually(
+        () ->
+            assertThat(two.warnings())
+                .contains("haproxy-overrides-unreplicated", "agents.acl is not")
+                .doesNotContain("patterns.map"));
+    assertThat(two.isReady()).isTrue();
+    Files.delete(agents);
+    Files.writeString(agents, "bad bot\n");
+    eventually(() -> assertThat(two.warnings()).isEmpty());
+  }
+
   @Test
   void aBalancerThatRefusesAnEntryIsNotReadyAndAppliesTheOthers() throws Exception {
     two.haproxy.configure(RULES.replace("map_reg", "map_int").formatted(agents, hosts, patterns));
