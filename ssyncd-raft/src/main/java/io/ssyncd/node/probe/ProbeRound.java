@@ -121,7 +121,7 @@ record ProbeRound(
         passes(ProbeRunner.VIP) && anyPeer(peer -> peer.serving() && peer.listensOnVip());
     if (required
         && (listener == Listener.NOT_ON_VIP || (listener == Listener.NONE && fails(self)))) {
-      return new Finding(Kind.FAILED_ALONE, "nothing listens on the VIP's port");
+      return new Finding(Kind.FAILED_ALONE, "nothing listens on the VIP's port on " + self);
     }
     if (listener == Listener.NOT_ON_VIP && passes(self)) {
       // This keeps an earlier verdict, which matters when the VIP holder has just crashed.

@@ -328,6 +328,21 @@ class ProbeClusterTest {
   }
 
   @Test
+  void standbyThatLacksAProbeReceivesNoneOfItsRequests() throws Exception {
+    startHealthy();
+    cluster.probes = name -> new Probes(List.of(), addresses);
+    reload("b");
+    // Failures make the other two compare all balancers in every round.
+    proxies.get("c").response = status(503);
+    awaitMoreRounds(proxies.get("c"));
+
+    int before = proxies.get("b").requests.size();
+    awaitMoreRounds(proxies.get("c"));
+    assertThat(proxies.get("b").requests).hasSize(before);
+    assertThat(readiness("c").subjects()).containsKey("probe shop");
+  }
+
+  @Test
   void proberRunsOnlyItsOwnProbesAgainstMembersAndTheVip() throws Exception {
     startHealthy();
     Probe shop = probes("/").list().get(0);
