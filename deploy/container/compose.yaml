@@ -21,6 +21,8 @@ services:
     read_only: true
     cap_drop: [ALL]
     security_opt: [no-new-privileges]
+    # The OOM killer should end the daemon before HAProxy, which serves without it.
+    oom_score_adj: 200
     # Without this setting, Podman 4.3 sends SIGKILL at once.
     stop_grace_period: 30s
     ports:
@@ -33,6 +35,12 @@ services:
       - sockets:/run/haproxy:ro
       - ./ssyncd:/etc/ssyncd:ro
       - data:/var/lib/ssyncd
+
+networks:
+  default:
+    ipam:
+      # The host cannot reach clients or backends in this range. Compose would take a private one; this one is never routed.
+      config: [{subnet: 198.51.100.248/29}]
 
 volumes:
   sockets:
