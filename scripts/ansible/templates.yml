@@ -44,6 +44,10 @@
         - {example: vip-follows-leader, haproxy: none, pound: {shop: /etc/pound/shop.cfg}}
         - {example: one-vip-per-balancer, haproxy: active-active, vips: [10.0.0.101, 10.0.0.102, 10.0.0.103]}
         - {vips: ["fe80::1", "fd00::100"], has: " http://[fd00::100]:80/ "}
+        - {vips: [10.0.0.100/24, "fd00::100/64"], has: " 10.0.0.100/24\n"}
+        - {vips: [10.0.0.100/24, "fd00::100/64"], has: " fd00::100/64 preferred_lft 0\n    }"}
+        - {vips: ["fd00::100/64"], haproxy: active-active, has: " fd00::100/64 preferred_lft 0\n    }"}
+        - {vips: ["fd00::100/64 preferred_lft forever"], has: " fd00::100/64 preferred_lft forever\n"}
         - {probes: {db: {type: tcp, port: 5432}, shop: {type: https}}, has: " https://10.0.0.100:443/ "}
         - {probes: {db: {type: tcp, port: 5432}}, has: " http://10.0.0.100:5432/ "}
         - {vips: [10.0.0.100, 10.0.0.101], probes: {shop: {port: 8080, vip: 10.0.0.101}}, has: " http://10.0.0.101:8080/ "}

@@ -16,7 +16,9 @@ ssyncd_router_id: 51
 
 # For a network that drops multicast. Each balancer then advertises from its ssyncd_vrrp_address to all others.
 ssyncd_unicast: false
-ssyncd_vrrp_address: "{{ ansible_facts[ssyncd_interface | replace('-', '_')].ipv4.address | default('') }}"
+ssyncd_vrrp_address: >-
+  {{ ssyncd_own_ipv6_address if ssyncd_advertised_addresses[:1] | select('search', ':') | list
+     else ansible_facts[ssyncd_interface | replace('-', '_')].ipv4.address | default('') }}
 # A script on the control machine that moves the VIP through a provider's API, and the time limit of one call. See docs/guides/clouds.md.
 ssyncd_floating_ip_script: ""
 ssyncd_floating_ip_seconds: 30
@@ -24,9 +26,10 @@ ssyncd_floating_ip_seconds: 30
 ssyncd_floating_ip_static: false
 
 # For each host: its name in the cluster, the address at which the other members reach it, and whether it only votes.
-# The default address is that of ssyncd_interface, or on a host without that interface, that of the default route.
+# The default is the IPv4 address of ssyncd_interface, or else of the default route, or else the interface's only global IPv6 address.
 ssyncd_name: "{{ inventory_hostname_short }}"
-ssyncd_address: "{{ (ansible_facts[ssyncd_interface | replace('-', '_')].ipv4 | default(ansible_facts.default_ipv4)).address | default('') }}"
+ssyncd_address: >-
+  {{ (ansible_facts[ssyncd_interface | replace('-', '_')].ipv4 | default(ansible_facts.default_ipv4)).address | default(ssyncd_own_ipv6_address) }}
 ssyncd_port: 7777
 ssyncd_witness: false
 

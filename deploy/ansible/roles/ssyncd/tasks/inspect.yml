@@ -55,8 +55,9 @@
       - not ssyncd_runs_keepalived or ssyncd_interface in ansible_facts.interfaces
       - ssyncd_address | length > 0 and ssyncd_address not in ssyncd_client_addresses
     fail_msg: >-
-      This host has no interface '{{ ssyncd_interface }}' with an address of its own. Set ssyncd_interface to one of
-      {{ ansible_facts.interfaces | join(', ') }}, and if necessary ssyncd_address to this host's own address.
+      {% if ssyncd_interface in ansible_facts.interfaces %}The role cannot tell which address on {{ ssyncd_interface }} is this host's own.
+      Set ssyncd_address.{% else %}This host has no interface '{{ ssyncd_interface }}'. Set ssyncd_interface to one of
+      {{ ansible_facts.interfaces | join(', ') }}, and if necessary ssyncd_address to this host's own address.{% endif %}
     quiet: true
 
 - name: Describe this member

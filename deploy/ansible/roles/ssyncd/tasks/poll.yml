@@ -13,7 +13,7 @@
 - name: Stop the rollout
   ansible.builtin.fail:
     msg: >-
-      {{ ['The rollout has stopped, because this member reports: ' ~ problems | join('; ') ~ '.']
+      {{ ['The rollout has stopped, because of these faults: ' ~ problems | join('; ') ~ '.']
          + report.warnings | default([]) | rejectattr('severity', '==', 'notice') | map(attribute='text')
          + ['Correct the cause or the inventory, and run the playbook again.'] }}
   when: problems | length > 0

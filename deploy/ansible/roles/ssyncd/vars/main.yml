@@ -20,6 +20,11 @@ ssyncd_host_addresses: >-
   {{ ssyncd_hosts | map('extract', hostvars, ['ansible_facts', 'all_ipv4_addresses']) | flatten
      + ssyncd_hosts | map('extract', hostvars, ['ansible_facts', 'all_ipv6_addresses']) | flatten }}
 ssyncd_client_addresses: "{{ [ssyncd_vip] | flatten | select | map('regex_replace', '/.*', '') }}"
+# One of several addresses might be temporary, so the operator must then choose.
+ssyncd_ipv6_addresses: >-
+  {{ ansible_facts[ssyncd_interface | replace('-', '_')].ipv6 | default([]) | selectattr('scope', '==', 'global')
+     | map(attribute='address') | difference(ssyncd_client_addresses | map('lower') | list) }}
+ssyncd_own_ipv6_address: "{{ ssyncd_ipv6_addresses[0] if ssyncd_ipv6_addresses | length == 1 else '' }}"
 # The addresses that keepalived adds to its MASTER. In place of a static floating IP, it adds the marker that the daemon expects.
 ssyncd_marker: 169.254.112.1
 ssyncd_vips: "{{ [ssyncd_marker ~ '/32 dev lo'] if ssyncd_floating_ip_static | bool and ssyncd_client_addresses else [ssyncd_vip] | flatten | select }}"
