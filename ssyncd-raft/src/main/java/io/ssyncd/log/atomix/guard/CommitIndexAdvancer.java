@@ -38,7 +38,7 @@ public final class CommitIndexAdvancer {
 
   /** Reports the commit index to {@link LastContactTracker} if this member is the leader. */
   public void recordCommitProgress() {
-    if (context.getRole() == RaftServer.Role.LEADER) {
+    if (context.isLeader()) {
       // A leader starts its term by appending an entry, so its last entry is always its own.
       long index = context.getCommitIndex();
       lastContact.recordLeaderCommitIndex(

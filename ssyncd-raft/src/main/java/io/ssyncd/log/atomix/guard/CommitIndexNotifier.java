@@ -1,7 +1,6 @@
 package io.ssyncd.log.atomix.guard;
 
 import io.atomix.cluster.MemberId;
-import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.cluster.impl.RaftMemberContext;
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.AppendRequest;
@@ -108,7 +107,9 @@ public final class CommitIndexNotifier {
 
   /** Called on the Raft thread after the commit index advances. */
   public void onCommit() {
-    if (context.getRole() != RaftServer.Role.LEADER) {
+    // A deposed leader processes its successor's first request before it leaves the role LEADER.
+    // A request in its own name would then announce a second leader of the new term.
+    if (!context.isLeader()) {
       return;
     }
     long now = System.nanoTime();
@@ -156,7 +157,7 @@ public final class CommitIndexNotifier {
 
   private void sendCommitIndexTo(Predicate<MemberId> selected) {
     // A re-elected leader's commit index belongs to an earlier term until it commits again.
-    if (context.getRole() != RaftServer.Role.LEADER || context.getTerm() != latestCommitTerm) {
+    if (!context.isLeader() || context.getTerm() != latestCommitTerm) {
       return;
     }
     long index = context.getCommitIndex();

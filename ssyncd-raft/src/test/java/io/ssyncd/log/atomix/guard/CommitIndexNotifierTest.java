@@ -87,6 +87,35 @@ class CommitIndexNotifierTest {
   }
 
   @Test
+  void deposedLeaderDoesNotAnnounceItsSuccessorsCommit() throws Exception {
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      becomeLeader(server);
+      await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getCommitIndex() == 1);
+      List<Long> announcedTerms = new CopyOnWriteArrayList<>();
+      CommitIndexNotifier notifier =
+          new CommitIndexNotifier(
+              server.context,
+              (member, request) -> {
+                announcedTerms.add(request.term());
+                return CompletableFuture.completedFuture(appendSuccess(1));
+              });
+
+      new RaftThreadExecutor(server.context)
+          .runAndWait(
+              () -> {
+                // These are the steps of Atomix's LeaderRole.onAppend, in its order.
+                server.context.setTerm(2);
+                server.context.setLeader(MemberId.from("A"));
+                notifier.onCommit();
+                server.context.transition(RaftServer.Role.FOLLOWER);
+              },
+              LogCluster.TIMEOUT);
+
+      assertThat(announcedTerms).isEmpty();
+    }
+  }
+
+  @Test
   void busyLeaderNotifiesAllFollowersAtOnceIfAskedTo() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       becomeLeader(server);
