@@ -86,7 +86,9 @@ start_hosts() {
     (
       echo "$BASHPID" >"$cgroup/cgroup.procs"
       # On a host with both versions of cgroups, the container must see only version 2.
-      exec unshare --mount sh -c '[ -e /sys/fs/cgroup/cgroup.procs ] || mount -t cgroup2 none /sys/fs/cgroup && exec "$@"' - \
+      # Without nsenter, its /sys would list this machine's interfaces, and Ansible reads them there.
+      exec nsenter --net="/run/netns/$net-$host" \
+        unshare --mount sh -c '[ -e /sys/fs/cgroup/cgroup.procs ] || mount -t cgroup2 none /sys/fs/cgroup && exec "$@"' - \
         systemd-nspawn --quiet --boot --directory="$root" --register=no --keep-unit --machine="$net-$host" \
         --network-namespace-path="/run/netns/$net-$host" --capability=CAP_NET_ADMIN --link-journal=no \
         --resolv-conf=off --console=read-only
