@@ -44,7 +44,7 @@
         - {example: vip-follows-leader, haproxy: none, pound: {shop: /etc/pound/shop.cfg}}
         - {example: one-vip-per-balancer, haproxy: active-active, vips: [10.0.0.101, 10.0.0.102, 10.0.0.103]}
         - {vips: ["fe80::1", "fd00::100"], has: " http://[fd00::100]:80/ "}
-        - {vips: [10.0.0.100/24, "fd00::100/64"], has: " 10.0.0.100/24\n"}
+        - {vips: [10.0.0.100/24, 10.0.0.101, "fd00::100/64"], has: " 10.0.0.100/24\n        10.0.0.101\n    }"}
         - {vips: [10.0.0.100/24, "fd00::100/64"], has: " fd00::100/64 preferred_lft 0\n    }"}
         - {vips: ["fd00::100/64"], haproxy: active-active, has: " fd00::100/64 preferred_lft 0\n    }"}
         - {vips: ["fd00::100/64 preferred_lft forever"], has: " fd00::100/64 preferred_lft forever\n"}
