@@ -430,13 +430,14 @@ public final class ProbeMonitor implements AutoCloseable {
         targets.add(ProbeRunner.VIP);
       }
       // A standby that lacks this probe, as during a rollout, would take its requests for clients.
-      List<MemberInfo> balancers =
-          members.stream().filter(member -> findReport(member).isPresent()).toList();
-      balancers.stream()
-          .filter(member -> !member.readiness().isInMaintenance())
+      members.stream()
+          .filter(member -> member.holdsVip() || findReport(member).isPresent())
+          .filter(member -> !member.member().witness() && !member.readiness().isInMaintenance())
           .forEach(member -> targets.add(member.name()));
       List<String> probers = new ArrayList<>();
       members.stream().filter(ProbeOverview::runsProbes).forEach(each -> probers.add(each.name()));
+      List<MemberInfo> balancers =
+          members.stream().filter(member -> findReport(member).isPresent()).toList();
       if (balancers.size() == 1) {
         // One broken backend of several must not fail a round, so the only balancer tries twice.
         probers.add(balancers.get(0).name());
