@@ -39,7 +39,7 @@ services:
 networks:
   default:
     ipam:
-      # The host cannot reach clients or backends in this range. Compose would take a private one; this one is never routed.
+      # This range hides any client or backend in it from HAProxy. Compose would choose a private one, so use one that is never routed.
       config: [{subnet: 198.51.100.248/29}]
 
 volumes:
