@@ -91,7 +91,7 @@ final class MapFileHistory {
    */
   boolean hasEnded(OverrideRecord override, List<String> loaded, long startedMs) {
     keys.add(override.key());
-    boolean isLoaded = reflects(MapDigest.hashes(override.key(), loaded), override);
+    boolean isLoaded = reflects(loaded, override);
     if (isLoaded && periodOf(override) == null) {
       long changedMs = override.changedMs();
       put(override, new Period(startedMs, Math.max(startedMs, changedMs), startedMs < changedMs));
@@ -135,6 +135,11 @@ final class MapFileHistory {
   private static boolean reflects(MapFileWatcher.Version version, OverrideRecord override) {
     return (version.settled() || !override.configured().containsAll(valuesOf(override)))
         && reflects(version.digest().entriesOf(override.key()), override);
+  }
+
+  /** Returns whether a file that gives the key these values reflects the override. */
+  static boolean reflects(List<String> values, OverrideRecord override) {
+    return reflects(MapDigest.hashes(override.key(), values), override);
   }
 
   /** Ignores positions and repetitions, and also the value of a key that was added. */

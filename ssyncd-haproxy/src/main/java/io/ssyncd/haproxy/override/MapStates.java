@@ -228,16 +228,17 @@ final class MapStates implements RuntimeState {
   @Override
   public boolean isGuessed(Scope scope) {
     WatchedMap map = maps.get(scope);
-    return map != null && !map.baselineProblem.isEmpty();
+    return map != null && (!map.baselineProblem.isEmpty() || (historyLost && map.assumesEmptyFile));
   }
 
   @Override
   public boolean correctGuesses(List<OverrideRecord> overrides) {
     Map<Scope, Map<String, List<String>>> corrections = new HashMap<>();
     for (OverrideRecord each : overrides) {
-      List<String> values = Occurrence.valuesOf(each.occurrences());
-      if (values.equals(configured(each.scope(), each.key()))
-          && !values.equals(each.configured())) {
+      List<String> guess = configured(each.scope(), each.key());
+      if (guess != null
+          && !guess.equals(each.configured())
+          && MapFileHistory.reflects(guess, each)) {
         corrections
             .computeIfAbsent(each.scope(), scope -> new TreeMap<>())
             .put(each.key(), each.configured());
@@ -382,7 +383,7 @@ final class MapStates implements RuntimeState {
     }
     if (!unreadable.isEmpty()) {
       problems.add(
-          "ssyncd cannot follow the edits of a file with run-time changes: %s. An entry that you remove from the file can therefore stay in force. Let the daemon's user read the file."
+          "ssyncd cannot follow the edits of a file with run-time changes: %s. An entry that you remove from the file can therefore stay in force. Correct that cause."
               .formatted(Findings.list(unreadable)));
     }
     if (!problems.isEmpty()) {

@@ -115,8 +115,8 @@ interface RuntimeState {
   }
 
   /**
-   * Replaces {@linkplain #isGuessed guessed} values that equal an override with the values that the
-   * override has replaced. Otherwise, the next reload would seem to remove it from the files.
+   * Replaces {@linkplain #isGuessed guessed} values that reflect an override with the values that
+   * the override has replaced. Otherwise, the next reload would seem to remove it from the files.
    *
    * @return whether the state has changed, so that it must be saved
    */

@@ -36,6 +36,9 @@ final class WatchedMap {
   /** Why changes from before the first read cannot be told from the file's entries, or empty. */
   String baselineProblem = "";
 
+  /** Whether the file was unreadable and is taken to be empty, because HAProxy had no entries. */
+  boolean assumesEmptyFile;
+
   boolean failed;
 
   private @Nullable MapFile file;
@@ -167,7 +170,8 @@ final class WatchedMap {
           scope.name()
               + (parsed == null ? " has a very long line" : " has changed since HAProxy loaded it");
     } catch (IOException e) {
-      problem = first.size() == 0 ? "" : String.valueOf(e.getMessage());
+      assumesEmptyFile = first.size() == 0;
+      problem = assumesEmptyFile ? "" : String.valueOf(e.getMessage());
     }
     baselineProblem = watchedSinceStart ? "" : problem;
     // The keys in a file have no blanks.

@@ -576,8 +576,37 @@ class MapOverridesTest extends OverrideFixture {
     one.outdatedKeys.addAll();
     two.outdatedKeys.addAll();
     settle();
-    assertThat(show(two, hosts)).containsExactlyInAnyOrderElementsOf(show(one, hosts)).hasSize(4);
+    // The position of the deleted key is unknown until the reload that the warning advises.
+    assertThat(show(two, hosts)).containsExactly("a 1", "b two words", "b shadowed", "lone ");
     assertThat(overrideCount()).isZero();
+  }
+
+  @Test
+  void aRepeatedEntryIsNotMistakenForTheUnknownFile() throws Exception {
+    overrideThreeHosts();
+    two.reload();
+    two.stopDaemon();
+    run(two, "add", hosts, "new", "1");
+    loseTheStateFileAndEditHosts();
+
+    two.reload();
+    assertThreeHostsAreOverridden();
+  }
+
+  @Test
+  void anEmptiedAclStaysEmptyAfterItsFileWasUnknown() throws Exception {
+    run(one, "del", agents, "bad bot");
+    settle();
+    two.reload();
+    two.stopDaemon();
+    Files.delete(directory.resolve("two-data/haproxy-map.state"));
+    Files.delete(agents);
+    two.startDaemon();
+    settle();
+
+    Files.writeString(agents, "bad bot\n");
+    two.reload();
+    assertBoth(agents);
   }
 
   @Test
