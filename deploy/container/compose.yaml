@@ -41,6 +41,8 @@ networks:
     ipam:
       # This range hides any client or backend in it from HAProxy. Compose would choose a private one, so use one that is never routed.
       config: [{subnet: 198.51.100.248/29}]
+      # Podman reports this option, and Compose 1.29 refuses a network whose options differ from these.
+      options: {driver: host-local}
 
 volumes:
   sockets:
