@@ -71,10 +71,6 @@
 - name: Check the variables for a cloud
   ansible.builtin.import_tasks: guard-cloud.yml
 
-- name: Check the router ID
-  ansible.builtin.import_tasks: guard-router-id.yml
-  when: ssyncd_runs_keepalived and 'vrrp-foreign-router' not in ssyncd_accepted_faults
-
 - name: Check that the probes of a hand-written ssyncd.conf are kept
   ansible.builtin.assert:
     that: ssyncd_status.probes | default([]) | length == 0
@@ -141,3 +137,8 @@
 
 - name: Check the inventory against the running cluster
   ansible.builtin.import_tasks: guard-membership.yml
+
+# This follows the check of the inventory, because a member that is missing there would look like another site.
+- name: Check the router ID
+  ansible.builtin.import_tasks: guard-router-id.yml
+  when: ssyncd_runs_keepalived and 'vrrp-foreign-router' not in ssyncd_accepted_faults
