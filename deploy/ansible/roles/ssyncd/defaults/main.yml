@@ -26,10 +26,9 @@ ssyncd_floating_ip_seconds: 30
 ssyncd_floating_ip_static: false
 
 # For each host: its name in the cluster, the address at which the other members reach it, and whether it only votes.
-# The default is the IPv4 address of ssyncd_interface, or else of the default route, or else the interface's only global IPv6 address.
+# The default is the IPv4 address of ssyncd_interface, or else of the default route. If it is empty, the interface's only global IPv6 address applies.
 ssyncd_name: "{{ inventory_hostname_short }}"
-ssyncd_address: >-
-  {{ (ansible_facts[ssyncd_interface | replace('-', '_')].ipv4 | default(ansible_facts.default_ipv4)).address | default(ssyncd_own_ipv6_address) }}
+ssyncd_address: "{{ (ansible_facts[ssyncd_interface | replace('-', '_')].ipv4 | default(ansible_facts.default_ipv4)).address | default('') }}"
 ssyncd_port: 7777
 ssyncd_witness: false
 

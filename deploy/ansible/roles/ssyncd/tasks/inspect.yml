@@ -53,7 +53,7 @@
   ansible.builtin.assert:
     that:
       - not ssyncd_runs_keepalived or ssyncd_interface in ansible_facts.interfaces
-      - ssyncd_address | length > 0 and ssyncd_address not in ssyncd_client_addresses
+      - ssyncd_own_address | length > 0 and ssyncd_own_address not in ssyncd_client_addresses
     fail_msg: >-
       {% if ssyncd_interface in ansible_facts.interfaces %}The role cannot tell which address on {{ ssyncd_interface }} is this host's own.
       Set ssyncd_address.{% else %}This host has no interface '{{ ssyncd_interface }}'. Set ssyncd_interface to one of
@@ -65,7 +65,7 @@
     ssyncd_self:
       host: "{{ inventory_hostname }}"
       name: "{{ ssyncd_name }}"
-      address: "{{ '[' ~ ssyncd_address ~ ']' if ':' in ssyncd_address else ssyncd_address }}:{{ ssyncd_port }}"
+      address: "{{ '[' ~ ssyncd_own_address ~ ']' if ':' in ssyncd_own_address else ssyncd_own_address }}:{{ ssyncd_port }}"
       witness: "{{ ssyncd_witness | bool }}"
       vrrp_address: "{{ ssyncd_vrrp_address }}"
       # The variables on which the members must agree. The order of active-active VIPs determines their router IDs.

@@ -25,6 +25,7 @@ ssyncd_ipv6_addresses: >-
   {{ ansible_facts[ssyncd_interface | replace('-', '_')].ipv6 | default([]) | selectattr('scope', '==', 'global')
      | map(attribute='address') | difference(ssyncd_client_addresses | map('lower') | list) }}
 ssyncd_own_ipv6_address: "{{ ssyncd_ipv6_addresses[0] if ssyncd_ipv6_addresses | length == 1 else '' }}"
+ssyncd_own_address: "{{ ssyncd_address or ssyncd_own_ipv6_address }}"
 # The addresses that keepalived adds to its MASTER. In place of a static floating IP, it adds the marker that the daemon expects.
 ssyncd_marker: 169.254.112.1
 ssyncd_vips: "{{ [ssyncd_marker ~ '/32 dev lo'] if ssyncd_floating_ip_static | bool and ssyncd_client_addresses else [ssyncd_vip] | flatten | select }}"
