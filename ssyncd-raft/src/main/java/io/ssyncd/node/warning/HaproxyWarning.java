@@ -287,8 +287,8 @@ public enum HaproxyWarning implements WarningType {
       "Run-time changes of this balancer are not replicated",
       "Restore the quorum, or see the limits in the guide to run-time changes.",
       "A change is in force on this balancer only. It waits for a quorum, or cannot be written"
-          + " safely. The warning also appears if a map exceeds the"
-          + " limits or was edited before ssyncd could read it, or the state file cannot be saved.",
+          + " safely. The warning also appears if a map exceeds the limits, is unreadable, or was"
+          + " edited before ssyncd could read it, or the state file cannot be saved.",
       "Correct the cause that the message names. See"
           + " [Run-time changes](../guides/haproxy-runtime.md#limits)."),
   HAPROXY_PEER_OPEN(

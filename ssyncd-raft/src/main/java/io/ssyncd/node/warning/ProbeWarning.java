@@ -16,7 +16,7 @@ public enum ProbeWarning implements WarningType {
   PROBE_INCOMPLETE(
       Severity.NOTICE,
       "The probes miss part of the path to clients",
-      "Add a probe for each port, and an http or https probe for each redirect's target.",
+      "Probe each port. A redirect's target needs type = http or https.",
       "A proxy listens for clients on a port without a probe, its ports are unknown, or a probe"
           + " receives only the proxy's own redirect. A failover could break that path unnoticed.",
       "Add a probe for each port, with a path that reaches a backend. See"
