@@ -8,10 +8,16 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
+import java.net.StandardProtocolFamily;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -263,6 +269,45 @@ class HaproxyServerTest extends HaproxyFixture {
     await(() -> leader.link().fullReadCount() > reads);
 
     assertRepaired(leader, cookies, replicated, servers);
+  }
+
+  /**
+   * The new process waits 5 s for its predecessor, and then 5 s for a remote peer. The two lowest
+   * flags of the peers section show the ends of these waits.
+   */
+  @ParameterizedTest
+  @ValueSource(strings = {"[13]", "3"})
+  void repairsALateTransferAlthoughSsyncdConnectedAfterHaproxyStoppedWaiting(String lowFlags)
+      throws Exception {
+    useAdminSocket = true;
+    List<String> cookies = longCookies(2500);
+    HaproxyProcess haproxy = configure(MANY_SERVERS).start();
+    Path route = Files.createSymbolicLink(directory.resolve("route.sock"), haproxy.peerSocket());
+    Balancer leader = new Balancer(haproxy, route).lead();
+    List<String> servers = populateAndSync(leader, cookies);
+    long suspended;
+    try (ServerSocketChannel silent = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
+      Path silentPath = directory.resolve("silent.sock");
+      silent.bind(UnixDomainSocketAddress.of(silentPath));
+      redirect(route, silentPath);
+      suspended = haproxy.reloadWithSuspendedWorker();
+      await(() -> leader.link().tables() == null);
+      Pattern waitEnded = Pattern.compile(" flags=0x\\p{XDigit}*" + lowFlags + " resync_timeout=");
+      await(() -> waitEnded.matcher(haproxy.command("show peers")).find());
+      redirect(route, haproxy.peerSocket());
+      leader.sync();
+    }
+    banSome(haproxy, cookies);
+    List<String> replicated = cookies.stream().map(this::replicatedData).toList();
+
+    resumeAndAwaitExit(suspended);
+
+    assertRepaired(leader, cookies, replicated, servers);
+  }
+
+  private static void redirect(Path link, Path target) throws IOException {
+    Path next = Files.createSymbolicLink(link.resolveSibling("next.sock"), target);
+    Files.move(next, link, StandardCopyOption.ATOMIC_MOVE);
   }
 
   @ParameterizedTest

@@ -27,6 +27,7 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.SocketAddress;
 import java.time.Duration;
 import java.util.Objects;
@@ -134,7 +135,9 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   /** Serves one connection until it ends, and returns the delay before the next attempt. */
   private Duration connectAndServe() throws InterruptedException {
+    boolean dialed = false;
     try (PeerSocket socket = new PeerSocket(runtime, config.connector(), config.peer())) {
+      dialed = true;
       socket.connect(config.name());
       LocalTables tables = new LocalTables(runtime, this, previousTables);
       boolean onlyPeer = inspectProcess(/* firstConnection= */ previousTables == null);
@@ -170,6 +173,10 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     } catch (PeerSocket.RefusedException e) {
       onFailure(unreachable(e.getMessage()), Duration.ZERO);
     } catch (IOException e) {
+      // A UNIX socket reports a missing listener at once, and a TCP socket later.
+      if (previousTables != null && (!dialed || e instanceof ConnectException)) {
+        previousTables.processExited = true;
+      }
       onFailure(unreachable(e.getMessage()), GRACE);
       return problem == null ? REDIAL_DELAY_AFTER_LOSS : REDIAL_DELAY;
     } catch (RuntimeException e) {

@@ -145,6 +145,12 @@ public final class LocalTables implements MirroredTables {
    */
   volatile boolean startedEmpty;
 
+  /** When HAProxy last sent anything. Data that was buffered during a pause does not count. */
+  long lastContactNanos;
+
+  /** Whether nothing listened on the peer socket after this connection, which no reload causes. */
+  volatile boolean processExited;
+
   boolean keepsExpired;
 
   /** Whether ssyncd itself closed the previous connection. Set before the first read. */
@@ -153,6 +159,7 @@ public final class LocalTables implements MirroredTables {
   LocalTables(MemberRuntime runtime, HaproxyLink link, @Nullable LocalTables predecessor) {
     this.runtime = runtime;
     this.connectedNanos = runtime.nanoTime();
+    this.lastContactNanos = connectedNanos;
     this.provisional = link.provisionalEntries();
     this.link = link;
     this.config = link.config;

@@ -274,6 +274,9 @@ final class PeerConnection {
     if (bytes > 0) {
       receivedBytes += bytes;
       silentTicks = 0;
+      if (session.pausedAtMs == null) {
+        session.tables.lastContactNanos = runtime.nanoTime();
+      }
       decoder.decode(input.flip(), config.nowMs());
       input.compact();
     }

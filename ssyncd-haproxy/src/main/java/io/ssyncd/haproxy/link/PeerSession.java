@@ -255,6 +255,8 @@ final class PeerSession implements PeerDecoder.Listener {
     if (!mayBeReloading || lastReadNanos - lastGrowthNanos >= RELOAD_STALL_NANOS) {
       if (!ready && mayBeReloading) {
         tables.onTransferStalled();
+      } else if (!ready) {
+        tables.replaced.onNoTransferAwaited(tables);
       }
       ready = true;
     }

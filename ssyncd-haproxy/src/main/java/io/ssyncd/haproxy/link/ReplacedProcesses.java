@@ -18,8 +18,14 @@ final class ReplacedProcesses {
   /** Nothing shows that a process has exited without a transfer, so its mirrors must expire. */
   private static final long RETENTION_NANOS = TimeUnit.MINUTES.toNanos(10);
 
-  /** Bounds the memory if the transfer of every reload fails. */
+  /**
+   * Bounds the memory if the transfer of every reload fails. The previous connection counts only
+   * after the next repair, because it may have led to the current process.
+   */
   private static final int MAX_PROCESSES = 2;
+
+  /** A new process waits 5 s for the transfer. After a shorter gap, ssyncd still sees that wait. */
+  private static final long MAX_OBSERVED_GAP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   private final class Replaced {
     final LocalTables tables;
@@ -39,7 +45,11 @@ final class ReplacedProcesses {
   }
 
   void add(LocalTables tables) {
+    removeExcess();
     newestFirst.add(0, new Replaced(tables));
+  }
+
+  private void removeExcess() {
     if (newestFirst.size() > MAX_PROCESSES) {
       newestFirst.remove(MAX_PROCESSES);
     }
@@ -51,6 +61,19 @@ final class ReplacedProcesses {
 
   void onTransferStalled() {
     newestFirst.forEach(each -> each.mayStillSend = true);
+  }
+
+  /**
+   * Handles the first read of a process that waits for no transfer. If it lacks the old entries, it
+   * was either restarted, or gave up on a suspended process before ssyncd connected.
+   */
+  void onNoTransferAwaited(LocalTables current) {
+    for (Replaced each : newestFirst) {
+      each.mayStillSend |=
+          (current.startedEmpty || current.size() < each.tables.size() / 2)
+              && !each.tables.processExited
+              && runtime.nanoTime() - each.tables.lastContactNanos >= MAX_OBSERVED_GAP_NANOS;
+    }
   }
 
   void onTransferCompleted(LocalTables sender) {
@@ -65,6 +88,7 @@ final class ReplacedProcesses {
 
   void onRepaired() {
     newestFirst.removeIf(each -> !each.mayStillSend);
+    removeExcess();
   }
 
   void removeExpired() {

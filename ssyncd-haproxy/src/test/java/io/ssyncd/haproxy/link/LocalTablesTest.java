@@ -20,7 +20,10 @@ import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.net.UnixDomainSocketAddress;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Plays the reads around a leader's reload in a fixed order, without an HAProxy. */
 class LocalTablesTest {
@@ -45,6 +48,49 @@ class LocalTablesTest {
       current.onReadCompleted();
 
       assertThat(current.get(KEY).origin()).isEqualTo(LocalEntry.Origin.READ);
+    }
+  }
+
+  @Test
+  void reconnectToTheSameProcessKeepsBothSuspendedProcesses() {
+    StickEntry entry = TestEntries.entry(LAYOUT, NOW_MS, "a", 0).withServerId(1);
+    try (HaproxyLink link = new HaproxyLink(MemberRuntime.system(), config())) {
+      link.start(new InMemoryReplicatedState());
+      LocalTables tables = connectToEmptyProcess(link, null);
+      tables.onFullWriteCompleted();
+      tables.onLiveEntry(entry, /* mayBeReplay= */ false);
+      for (int reload = 0; reload < 2; reload++) {
+        tables.onClosed();
+        tables = connectToEmptyProcess(link, tables);
+        tables.onTransferStalled();
+        tables.onFullWriteCompleted();
+      }
+      tables.onClosed();
+
+      LocalTables reconnected = connectToEmptyProcess(link, tables);
+      reconnected.onReconnectedToSameProcess();
+      reconnected.onFullWriteCompleted();
+
+      assertThat(reconnected.replaced.versionsOf(KEY, 1)).hasSize(1);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"6, false, true", "6, true, false", "0, false, false"})
+  void expectsALateTransferOnlyIfTheOldProcessMayHaveSurvivedAnUnobservedReload(
+      int gapSeconds, boolean exited, boolean expected) {
+    try (HaproxyLink link = new HaproxyLink(MemberRuntime.system(), config())) {
+      LocalTables old = connectToEmptyProcess(link, null);
+      old.onFullWriteCompleted();
+      old.onClosed();
+      LocalTables current = connectToEmptyProcess(link, old);
+      current.onStartedEmpty();
+      old.processExited = exited;
+      old.lastContactNanos = System.nanoTime() - TimeUnit.SECONDS.toNanos(gapSeconds);
+
+      current.replaced.onNoTransferAwaited(current);
+
+      assertThat(current.replaced.mayStillSend()).isEqualTo(expected);
     }
   }
 
