@@ -383,7 +383,7 @@ final class MapStates implements RuntimeState {
     }
     if (!unreadable.isEmpty()) {
       problems.add(
-          "ssyncd cannot follow the edits of a file with run-time changes: %s. An entry that you remove from the file can therefore stay in force. Correct that cause."
+          "ssyncd cannot follow the edits of a file with run-time changes, so an entry that you remove from the file can stay in force. Correct this cause: %s."
               .formatted(Findings.list(unreadable)));
     }
     if (!problems.isEmpty()) {
