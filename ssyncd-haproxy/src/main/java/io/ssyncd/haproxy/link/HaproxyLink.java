@@ -135,12 +135,10 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   /** Serves one connection until it ends, and returns the delay before the next attempt. */
   private Duration connectAndServe() throws InterruptedException {
-    boolean dialed = false;
     try (PeerSocket socket = new PeerSocket(runtime, config.connector(), config.peer())) {
-      dialed = true;
       socket.connect(config.name());
       LocalTables tables = new LocalTables(runtime, this, previousTables);
-      boolean onlyPeer = inspectProcess(/* firstConnection= */ previousTables == null);
+      boolean onlyPeer = inspectProcess(tables, previousTables);
       previousTables = tables;
       PeerConnection opened =
           new PeerConnection(
@@ -173,9 +171,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     } catch (PeerSocket.RefusedException e) {
       onFailure(unreachable(e.getMessage()), Duration.ZERO);
     } catch (IOException e) {
-      // A UNIX socket reports a missing listener at once, and a TCP socket later.
-      if (previousTables != null && (!dialed || e instanceof ConnectException)) {
-        previousTables.processExited = true;
+      if (previousTables != null && e instanceof ConnectException) {
+        previousTables.connectionRefused = true;
       }
       onFailure(unreachable(e.getMessage()), GRACE);
       return problem == null ? REDIAL_DELAY_AFTER_LOSS : REDIAL_DELAY;
@@ -187,16 +184,22 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   }
 
   /** Returns whether ssyncd is HAProxy's only remote peer. */
-  private boolean inspectProcess(boolean firstConnection) throws InterruptedException {
+  private boolean inspectProcess(LocalTables tables, @Nullable LocalTables previous)
+      throws InterruptedException {
     SocketAddress address = config.adminSocket();
     if (address == null) {
       return false;
     }
     try (AdminSocket admin = AdminSocket.open(runtime, config.connector(), address)) {
       AdminSocket.PeersSection section = admin.findConnectedSection();
-      if (firstConnection) {
+      AdminSocket.ProcessInfo process = admin.process();
+      tables.processStarted = process.started();
+      if (previous == null) {
         provisional.onFirstConnection(
-            admin.isFilled(), section.transferComplete(), admin.process().uptime());
+            admin.isFilled(), section.transferComplete(), process.uptime());
+      } else {
+        tables.lackedTransfer =
+            !section.transferComplete() && !process.started().equals(previous.processStarted);
       }
       return section.remotePeers() == 1;
     } catch (IOException e) {

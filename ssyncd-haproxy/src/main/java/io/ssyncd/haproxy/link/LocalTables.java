@@ -20,6 +20,7 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
+import java.time.Instant;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -148,8 +149,19 @@ public final class LocalTables implements MirroredTables {
   /** When HAProxy last sent anything. Data that was buffered during a pause does not count. */
   long lastContactNanos;
 
-  /** Whether nothing listened on the peer socket after this connection, which no reload causes. */
-  volatile boolean processExited;
+  /**
+   * Whether the peer socket refused a later connection. The process has then exited, because a
+   * listener remains open throughout a reload.
+   */
+  volatile boolean connectionRefused;
+
+  /** Identifies the process; null without the admin socket. Confined to the link's thread. */
+  @Nullable Instant processStarted;
+
+  /**
+   * Whether the admin socket showed a new process without a complete transfer at connection time.
+   */
+  boolean lackedTransfer;
 
   boolean keepsExpired;
 

@@ -255,8 +255,10 @@ final class PeerSession implements PeerDecoder.Listener {
     if (!mayBeReloading || lastReadNanos - lastGrowthNanos >= RELOAD_STALL_NANOS) {
       if (!ready && mayBeReloading) {
         tables.onTransferStalled();
-      } else if (!ready) {
-        tables.replaced.onNoTransferAwaited(tables);
+      } else if (!ready
+          && (tables.startedEmpty || (tables.lackedTransfer && completedReads == 1))) {
+        // A process asks for a resync only until it has also given up on its remote peers.
+        tables.replaced.onTransferMissing();
       }
       ready = true;
     }

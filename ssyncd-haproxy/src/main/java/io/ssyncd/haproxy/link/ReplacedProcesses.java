@@ -15,16 +15,21 @@ import java.util.concurrent.TimeUnit;
  * the next one. Guarded by the current connection's lock.
  */
 final class ReplacedProcesses {
-  /** Nothing shows that a process has exited without a transfer, so its mirrors must expire. */
+  /**
+   * A replaced process can exit without a transfer or any other sign, so its mirrors must expire.
+   */
   private static final long RETENTION_NANOS = TimeUnit.MINUTES.toNanos(10);
 
   /**
-   * Bounds the memory if the transfer of every reload fails. The previous connection counts only
-   * after the next repair, because it may have led to the current process.
+   * Bounds the memory if the transfer of every reload fails. One more is kept until the next
+   * repair, because the previous connection may turn out to belong to the current process.
    */
   private static final int MAX_PROCESSES = 2;
 
-  /** A new process waits 5 s for the transfer. After a shorter gap, ssyncd still sees that wait. */
+  /**
+   * A new process waits 5 s for the transfer, so ssyncd sees that wait after a shorter loss of
+   * contact. The margin covers an old process that responded after the new one had started.
+   */
   private static final long MAX_OBSERVED_GAP_NANOS = TimeUnit.SECONDS.toNanos(3);
 
   private final class Replaced {
@@ -64,14 +69,13 @@ final class ReplacedProcesses {
   }
 
   /**
-   * Handles the first read of a process that waits for no transfer. If it lacks the old entries, it
-   * was either restarted, or gave up on a suspended process before ssyncd connected.
+   * Handles a process that has no transferred entries and does not wait for any. Either it was
+   * restarted, or it gave up on a suspended predecessor before ssyncd could see it wait.
    */
-  void onNoTransferAwaited(LocalTables current) {
+  void onTransferMissing() {
     for (Replaced each : newestFirst) {
       each.mayStillSend |=
-          (current.startedEmpty || current.size() < each.tables.size() / 2)
-              && !each.tables.processExited
+          !each.tables.connectionRefused
               && runtime.nanoTime() - each.tables.lastContactNanos >= MAX_OBSERVED_GAP_NANOS;
     }
   }

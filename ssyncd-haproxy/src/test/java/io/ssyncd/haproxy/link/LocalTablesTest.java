@@ -4,7 +4,10 @@ import static io.ssyncd.haproxy.peers.TestEntries.KEY;
 import static io.ssyncd.haproxy.peers.TestEntries.NOW_MS;
 import static io.ssyncd.haproxy.peers.TestEntries.SCOPE;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.haproxy.HaproxyEndpoints;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.DataType;
 import io.ssyncd.haproxy.peers.StickEntry;
@@ -13,19 +16,25 @@ import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.peers.TestEntries;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.source.nft.MapGlobs;
+import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.net.UnixDomainSocketAddress;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Plays the reads around a leader's reload in a fixed order, without an HAProxy. */
+/** Plays the connections and reads around a leader's reload in a fixed order. */
 class LocalTablesTest {
   private static final TableLayout LAYOUT =
       TestEntries.layout(DataType.SERVER_ID, DataType.SERVER_KEY);
@@ -78,19 +87,37 @@ class LocalTablesTest {
   @ParameterizedTest
   @CsvSource({"6, false, true", "6, true, false", "0, false, false"})
   void expectsALateTransferOnlyIfTheOldProcessMayHaveSurvivedAnUnobservedReload(
-      int gapSeconds, boolean exited, boolean expected) {
+      int gapSeconds, boolean refused, boolean expected) {
     try (HaproxyLink link = new HaproxyLink(MemberRuntime.system(), config())) {
       LocalTables old = connectToEmptyProcess(link, null);
       old.onFullWriteCompleted();
       old.onClosed();
       LocalTables current = connectToEmptyProcess(link, old);
-      current.onStartedEmpty();
-      old.processExited = exited;
+      old.connectionRefused = refused;
       old.lastContactNanos = System.nanoTime() - TimeUnit.SECONDS.toNanos(gapSeconds);
 
-      current.replaced.onNoTransferAwaited(current);
+      current.replaced.onTransferMissing();
 
       assertThat(current.replaced.mayStillSend()).isEqualTo(expected);
+    }
+  }
+
+  @Test
+  @Tag("haproxy")
+  void noticesThatAStoppedHaproxyRefusesConnections(@TempDir Path directory) throws Exception {
+    assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
+    LocalTables tables;
+    HaproxyProcess haproxy = new HaproxyProcess(directory);
+    try (Endpoint endpoint =
+        new HaproxyEndpoints(MemberRuntime.system(), config(haproxy.peerSocket()))
+            .open(HaproxyLink.FEED)) {
+      try (haproxy) {
+        haproxy.configure(HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "a")).start();
+        tables = await().until(((HaproxyLink) endpoint.source())::tables, Objects::nonNull);
+        assertThat(tables.connectionRefused).isFalse();
+      }
+
+      await().until(() -> tables.connectionRefused);
     }
   }
 
@@ -103,9 +130,13 @@ class LocalTablesTest {
   }
 
   private static HaproxyConfig config() {
+    return config(Path.of("/nonexistent"));
+  }
+
+  private static HaproxyConfig config(Path peerSocket) {
     MapGlobs none = new MapGlobs(List.of());
     return new HaproxyConfig(
-        UnixDomainSocketAddress.of("/nonexistent"),
+        UnixDomainSocketAddress.of(peerSocket),
         "haproxy",
         null,
         new MapGlobs(List.of("*")),
