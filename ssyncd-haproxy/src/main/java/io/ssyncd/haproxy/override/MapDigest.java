@@ -5,7 +5,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
@@ -56,8 +55,13 @@ final class MapDigest {
     return found;
   }
 
+  /** Avoids a stream, like {@link Occurrence#valuesOf}. */
   static Set<Long> hashes(String key, List<String> values) {
-    return values.stream().map(value -> hash(key, value)).collect(Collectors.toSet());
+    Set<Long> hashes = new HashSet<>();
+    for (String value : values) {
+      hashes.add(hash(key, value));
+    }
+    return hashes;
   }
 
   /** The result is odd, so a search for the key's bits alone ends before its first entry. */

@@ -141,9 +141,14 @@ final class MapFile {
     return byKey.getOrDefault(key, List.of());
   }
 
+  /** Avoids a stream in the usual cases, like {@link Occurrence#valuesOf}. */
   List<String> valuesOf(String key) {
     List<MapEntry> own = entriesOf(key);
-    return own.isEmpty() ? List.of() : own.stream().map(MapEntry::value).toList();
+    return switch (own.size()) {
+      case 0 -> List.of();
+      case 1 -> List.of(own.get(0).value());
+      default -> own.stream().map(MapEntry::value).toList();
+    };
   }
 
   /**

@@ -150,7 +150,7 @@ final class MapFileHistory {
   }
 
   private @Nullable Period periodOf(OverrideRecord override) {
-    Period period = periods.get(idOf(override));
+    Period period = periods.isEmpty() ? null : periods.get(idOf(override));
     return period != null && override.changedMs() <= period.untilMs() ? period : null;
   }
 

@@ -39,8 +39,11 @@ record Occurrence(String value, Anchor anchor, Anchor previous, int line, long r
   /** The rank of an entry that stands where the file has it. */
   static final long IN_FILE = Long.MAX_VALUE;
 
+  /** Avoids a stream in the usual case, because a reload holds clients while all keys are read. */
   static List<String> valuesOf(List<Occurrence> occurrences) {
-    return occurrences.stream().map(Occurrence::value).toList();
+    return occurrences.size() == 1
+        ? List.of(occurrences.get(0).value)
+        : occurrences.stream().map(Occurrence::value).toList();
   }
 
   /** Returns whether the occurrences are the configured values at their configured positions. */
