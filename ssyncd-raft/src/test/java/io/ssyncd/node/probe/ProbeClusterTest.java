@@ -257,6 +257,20 @@ class ProbeClusterTest {
   }
 
   @Test
+  void farmThatMatchesOnlyTheVipIsRecognisedAlthoughTheHolderLacksTheProbe() throws Exception {
+    proxies.values().forEach(proxy -> proxy.response = ScriptedServer.text(""));
+    cluster.probes = name -> name.equals("a") ? new Probes(List.of(), addresses) : probes("/");
+    start();
+    time.awaitAsserted(
+        () ->
+            assertThat(cluster.node("b").status().probes())
+                .filteredOn(probe -> probe.member().equals("b"))
+                .singleElement()
+                .satisfies(probe -> assertThat(probe.detail()).contains("only on the VIP")));
+    assertThat(readiness("b").subjects()).doesNotContainKey("probe shop");
+  }
+
+  @Test
   void serviceThatRunsOnlyOnTheHolderLeavesStandbysReady() throws Exception {
     var probe =
         new Probe(

@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix.guard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.atomix.cluster.MemberId;
 import io.atomix.protocols.raft.RaftServer;
 import io.atomix.protocols.raft.protocol.AppendResponse;
 import io.atomix.protocols.raft.protocol.ConfigureResponse;
@@ -81,8 +82,7 @@ class CommitIndexAdvancerTest {
     server.stubResponse("append", appendSuccess(term, last));
     awaitAppends(server, 6);
     // If this assertion fails, Atomix commits these entries on its own and CommitIndexAdvancer is
-    // no longer
-    // needed.
+    // no longer needed.
     assertThat(server.context.getCommitIndex()).isZero();
     runCommitCheck(server);
     await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getLastApplied() == last);
@@ -106,6 +106,31 @@ class CommitIndexAdvancerTest {
       electWithAppendTimeouts(server, 2);
       awaitCommitted(server, 2, 6);
       assertThat(server.machine.size()).isEqualTo(4);
+    }
+  }
+
+  @Test
+  void deposedLeaderReportsNoProgressForItsSuccessor() throws Exception {
+    try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
+      electWithAppendTimeouts(server, 1);
+      awaitCommitted(server, 1, 1);
+      LastContactTracker contacts = new LastContactTracker();
+      CommitIndexAdvancer advancer =
+          new CommitIndexAdvancer(
+              server.context, contacts, new AtomixLeaderInternals(server.context));
+
+      new RaftThreadExecutor(server.context)
+          .runAndWait(
+              () -> {
+                // Atomix's LeaderRole.onAppend changes the term and the leader before the role.
+                server.context.setTerm(2);
+                server.context.setLeader(MemberId.from("A"));
+                advancer.recordCommitProgress();
+                server.context.transition(RaftServer.Role.FOLLOWER);
+              },
+              SOON);
+
+      assertThat(contacts.hadCommitProgressWithin(2, NEVER)).isFalse();
     }
   }
 
