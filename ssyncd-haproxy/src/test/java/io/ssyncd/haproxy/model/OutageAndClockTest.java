@@ -344,6 +344,53 @@ class OutageAndClockTest {
     assertThat(lastUseOfOldestRecordMs() - usedMs).isBetween(-1000L, 1000L);
   }
 
+  /** The daemon catches up with the log a second before it learns the leader's clock. */
+  @ParameterizedTest
+  @CsvSource({"false, 1", "false, -1", "true, 1", "true, -1"})
+  void wrongClockAtOneHostsBootReplacesNoEntry(boolean activeActive, int hours) {
+    boot(activeActive);
+    int wrong = (site.leader() + 1) % ALL.size();
+    List<String> clients = IntStream.range(0, 20).mapToObj(number -> "old" + number).toList();
+    clients.forEach(client -> visit(site.leader(), client));
+    proxies.haproxy(site.leader()).command("set table shop key old0 data.gpt0 1");
+    runSeconds(2);
+
+    site.setMissesStatusMessages(wrong, true);
+    site.setStrayVip(wrong, true);
+    site.stepClock(wrong, Duration.ofHours(hours));
+    site.reboot(wrong);
+    visit(wrong, "new");
+    site.startDaemon(wrong);
+    for (int round = 0; round < 10; round++) {
+      clients.forEach(proxies.haproxy(wrong)::visit);
+      site.runFor(Duration.ofMillis(100));
+    }
+    site.setMissesStatusMessages(wrong, false);
+    runSeconds(15);
+
+    assertAllProxiesHaveTheClients();
+    assertThat(ALL).allMatch(host -> proxies.haproxy(host).tagOf("old0") == 1);
+    long firstUseMs = lastUseOfOldestRecordMs();
+    assertThat(site.committed().records(HaproxyProxies.TABLE))
+        .allMatch(record -> record.usedMs() - firstUseMs < 60_000);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void memberThatNeverLearnsTheLeadersClockStillReplicates(boolean activeActive) {
+    boot(activeActive);
+    int standby = (site.leader() + 1) % ALL.size();
+    site.setMissesStatusMessages(standby, true);
+    site.setStrayVip(standby, true);
+    site.reboot(standby);
+    site.startDaemon(standby);
+    visit(standby, "new");
+
+    runSeconds(8);
+
+    assertAllProxiesHaveTheClients();
+  }
+
   /** Nothing tells the first two hosts which clock is right, so the slow one may prevail. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1})

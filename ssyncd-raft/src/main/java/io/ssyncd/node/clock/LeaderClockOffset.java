@@ -4,6 +4,7 @@ import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.HostClock;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
@@ -32,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * <p>Timestamps are not corrected if the offset is smaller than the estimate's error or {@link
  * #MIN_CORRECTION}, or after the leader's clock has jumped.
  *
- * <p>Only the node thread may call {@link #updateClockOffsetEstimates} and {@link
- * #switchToLocalClock}. {@link #aheadMs(Kind)} is thread-safe.
+ * <p>{@link #aheadMs(Kind)} and {@link #awaitsFirstReading} are thread-safe. Only the node thread
+ * may call the other methods.
  */
 public final class LeaderClockOffset {
   /**
@@ -94,6 +95,11 @@ public final class LeaderClockOffset {
 
   private long previousOwnMs;
 
+  private volatile boolean awaitsFirstReading = true;
+
+  /** Bounds that wait, so that missing status messages cannot stop the replication. */
+  private final GracePeriod firstReadingAwaited = new GracePeriod(Duration.ofSeconds(3));
+
   /**
    * @param onChange called on the node thread when the estimated offset between the leader's clock
    *     and this host's clock changes
@@ -108,6 +114,36 @@ public final class LeaderClockOffset {
   /** Returns how far a kind's replicated timestamps are ahead of those of its local endpoint. */
   public long aheadMs(Kind kind) {
     return kind.ignoresClockSteps() ? stickTables.aheadMs() : aheadMs;
+  }
+
+  /**
+   * Returns whether this daemon has not read a leader's clock yet. The log can arrive before that
+   * reading. If this host's clock is wrong, the replicated records then look expired or too new, so
+   * the member must neither write them nor send its own.
+   */
+  public boolean awaitsFirstReading() {
+    return awaitsFirstReading;
+  }
+
+  /**
+   * Ends the wait for the first reading if possible.
+   *
+   * @param members the list with which both clocks have just been updated
+   * @param caughtUp whether this member has applied the committed log once
+   */
+  public void checkForFirstReading(List<MemberInfo> members, boolean caughtUp) {
+    awaitsFirstReading =
+        awaitsFirstReading
+            && !Lists.any(members, LeaderClockOffset::isLeaderWithReading)
+            && !firstReadingAwaited.update(caughtUp, clock.steadyMillis() * 1_000_000);
+  }
+
+  private static boolean isLeaderWithReading(MemberInfo info) {
+    LogMember member = info.member();
+    return member.role() == Role.LEADER
+        && member.reachable()
+        && member.clock() != null
+        && info.statusMessage() != null;
   }
 
   /**

@@ -96,7 +96,7 @@ public final class ProposalRouter implements ProposalChannel {
 
   @Override
   public boolean isCaughtUp() {
-    return cluster.replica().isCaughtUp();
+    return cluster.replica().isCaughtUp() && !clock.awaitsFirstReading();
   }
 
   @Override

@@ -173,7 +173,7 @@ public final class RecordMergeCoordinator implements TableListener {
     heldVipAtLastTick = cluster.vipMonitor().vipWatch().mayReceiveClients();
     lastTickNanos = runtime.nanoTime();
     // Older records can be compared only with a replica that has caught up.
-    boolean caughtUp = cluster.replica().isCaughtUp();
+    boolean caughtUp = isCaughtUp();
     boolean feedsOpened = feedsOpening.update(caughtUp, runtime.nanoTime());
     Long outage = caughtUp && !feedsOpened ? outageBeganNanos : null;
     if (feedsOpened && outageDeletions != null && !hasRecordsToForward()) {
@@ -187,6 +187,10 @@ public final class RecordMergeCoordinator implements TableListener {
         local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
       }
     }
+  }
+
+  private boolean isCaughtUp() {
+    return cluster.replica().isCaughtUp() && !clock.awaitsFirstReading();
   }
 
   private boolean mayHaveBeenDeletedInOutage(SessionRecord record) {
@@ -204,7 +208,7 @@ public final class RecordMergeCoordinator implements TableListener {
     sendScheduled.set(false);
     Duration vipGone = timeSinceThisHostHeldVip();
     // Until its replica has caught up, this member cannot tell which records are provisional.
-    String leader = cluster.replica().isCaughtUp() ? raft.status().leader() : null;
+    String leader = isCaughtUp() ? raft.status().leader() : null;
     boolean waiting = false;
     for (Map.Entry<Feed, RecordForwarder> each : forwarders.entrySet()) {
       if (clock.stickTables.awaitsConversion(each.getKey().kind(), table)) {

@@ -19,7 +19,10 @@ public interface ProposalChannel {
   /** Returns this member's replica, with timestamps converted to this host's clock. */
   TableView state();
 
-  /** Returns whether this member has applied the committed log once since its start. */
+  /**
+   * Returns whether this member has applied the committed log once since its start, and no longer
+   * waits for the leader's clock.
+   */
   boolean isCaughtUp();
 
   /**

@@ -24,6 +24,7 @@ import io.ssyncd.node.feed.SinkState;
 import io.ssyncd.node.feed.StandbySyncScheduler;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
@@ -116,7 +117,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
             new ClockAdjustedTableView(runtime, context.table(), aheadMs),
             feeds,
             context.loop(),
-            cluster.replica()::isCaughtUp,
+            () -> cluster.replica().isCaughtUp() && !clockOffset.awaitsFirstReading(),
             cluster.vipMonitor()::vipWatch,
             kind -> clockOffset.stickTables.awaitsConversion(kind, context.table()));
     merge =
@@ -265,10 +266,15 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
 
   public void advancePromotion(LogStatus now) {
     long epoch = context.table().epoch();
-    if (clockOffset.stickTables.update(cluster.members().listMembers(), context.name())
-        && hasStickEntries()) {
+    List<MemberInfo> members = cluster.members().listMembers();
+    if (clockOffset.awaitsFirstReading()) {
+      // The next refresh would come too late for the first write.
+      clockOffset.updateClockOffsetEstimates(members, context.name());
+    }
+    if (clockOffset.stickTables.update(members, context.name()) && hasStickEntries()) {
       compareAllRecordsAgain();
     }
+    clockOffset.checkForFirstReading(members, cluster.replica().isCaughtUp());
     clockOffset.stickTables.onEpochObserved(epoch, context.name());
     promotion.tick(now, cluster.mayHoldVip());
     if (hasStickEntries() && clockOffset.stickTables.takeUnsavedChange()) {

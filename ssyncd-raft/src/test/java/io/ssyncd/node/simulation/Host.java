@@ -40,6 +40,9 @@ final class Host implements VipWatch.HostNetworkState {
   /** Whether a daemon has started with a wrong clock that no two other clocks could outvote. */
   boolean startedWithoutBetterClocks;
 
+  /** Whether Raft's messages reach this host, but no status message or clock reading does. */
+  boolean missesStatusMessages;
+
   boolean holdsVip;
   boolean hasStrayVip;
   int trackValue;

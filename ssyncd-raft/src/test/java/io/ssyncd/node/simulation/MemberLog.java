@@ -313,7 +313,7 @@ final class MemberLog implements ReplicatedLog {
   void probe() {
     for (int i = 0; i < peers.length; i++) {
       Host other = site.hosts.get(i);
-      if (site.canTalk(host, other)) {
+      if (site.canTalk(host, other) && !host.missesStatusMessages) {
         Peer peer = peers[i];
         peer.contactNanos = site.nanos();
         peer.clockErrorMs = other.process.clockErrorMs();

@@ -56,6 +56,11 @@ public final class ScriptedSite implements AutoCloseable {
     site.hosts.get(host).stepClock(step);
   }
 
+  /** Withholds the others' status messages and clock readings from a host, but not the log. */
+  public void setMissesStatusMessages(int host, boolean misses) {
+    site.hosts.get(host).missesStatusMessages = misses;
+  }
+
   /** Adds or removes the VIP on a host without keepalived's knowledge. */
   public void setStrayVip(int host, boolean present) {
     site.hosts.get(host).hasStrayVip = present;
