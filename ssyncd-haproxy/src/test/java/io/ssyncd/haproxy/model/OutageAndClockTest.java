@@ -391,6 +391,22 @@ class OutageAndClockTest {
     assertAllProxiesHaveTheClients();
   }
 
+  @Test
+  void lossOfTheLeaderEndsTheWaitForItsClock() {
+    boot(/* activeActive= */ true);
+    int starting = (site.leader() + 1) % ALL.size();
+    site.setMissesStatusMessages(starting, true);
+    site.reboot(starting);
+    site.startDaemon(starting);
+    site.runFor(Duration.ofMillis(500));
+    assertThat(proxies.haproxy(starting).assignments()).isEmpty();
+
+    ALL.stream().filter(host -> host != starting).forEach(site::killDaemon);
+    runSeconds(2);
+
+    assertThat(proxies.haproxy(starting).assignments()).as(site::describe).isEqualTo(expected);
+  }
+
   /** Nothing tells the first two hosts which clock is right, so the slow one may prevail. */
   @ParameterizedTest
   @ValueSource(ints = {0, 1})

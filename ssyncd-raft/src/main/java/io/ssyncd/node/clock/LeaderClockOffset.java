@@ -65,6 +65,9 @@ public final class LeaderClockOffset {
    */
   private static final Duration MAX_ERROR = Duration.ofMillis(500);
 
+  /** Keeps missing status messages from stopping the replication. It counts from the catch-up. */
+  private static final Duration FIRST_READING_TIMEOUT = Duration.ofSeconds(3);
+
   public final StickTableClock stickTables;
   private final HostClock clock;
   private final Runnable onChange;
@@ -96,9 +99,7 @@ public final class LeaderClockOffset {
   private long previousOwnMs;
 
   private volatile boolean awaitsFirstReading = true;
-
-  /** Bounds that wait, so that missing status messages cannot stop the replication. */
-  private final GracePeriod firstReadingAwaited = new GracePeriod(Duration.ofSeconds(3));
+  private final GracePeriod firstReadingAwaited = new GracePeriod(FIRST_READING_TIMEOUT);
 
   /**
    * @param onChange called on the node thread when the estimated offset between the leader's clock
@@ -117,32 +118,36 @@ public final class LeaderClockOffset {
   }
 
   /**
-   * Returns whether this daemon has not read a leader's clock yet. The log can arrive before that
-   * reading. If this host's clock is wrong, the replicated records then look expired or too new, so
-   * the member must neither write them nor send its own.
+   * Returns whether this daemon still waits for its first reading of the leader's clock. The log
+   * can arrive before that reading. If this host's clock is wrong, the replicated records then look
+   * expired or too new.
    */
   public boolean awaitsFirstReading() {
     return awaitsFirstReading;
   }
 
   /**
-   * Ends the wait for the first reading if possible.
+   * Ends the wait for good once this member has the reading or leads. After the catch-up, the wait
+   * also ends when the leader is lost or {@link #FIRST_READING_TIMEOUT} has passed.
    *
-   * @param members the list with which both clocks have just been updated
+   * @param members the list with which this object and {@link #stickTables} have just been updated
    * @param caughtUp whether this member has applied the committed log once
    */
   public void checkForFirstReading(List<MemberInfo> members, boolean caughtUp) {
+    if (!awaitsFirstReading) {
+      return;
+    }
+    List<MemberInfo> leaders = Lists.filter(members, each -> each.member().role() == Role.LEADER);
+    boolean timedOut = firstReadingAwaited.update(caughtUp, clock.steadyMillis() * 1_000_000);
     awaitsFirstReading =
-        awaitsFirstReading
-            && !Lists.any(members, LeaderClockOffset::isLeaderWithReading)
-            && !firstReadingAwaited.update(caughtUp, clock.steadyMillis() * 1_000_000);
+        !(Lists.any(leaders, LeaderClockOffset::hasReading)
+            || (caughtUp && leaders.isEmpty())
+            || timedOut);
   }
 
-  private static boolean isLeaderWithReading(MemberInfo info) {
-    LogMember member = info.member();
-    return member.role() == Role.LEADER
-        && member.reachable()
-        && member.clock() != null
+  private static boolean hasReading(MemberInfo info) {
+    return info.member().reachable()
+        && info.member().clock() != null
         && info.statusMessage() != null;
   }
 

@@ -89,7 +89,8 @@ public final class StandbySyncScheduler implements TableListener {
 
   /**
    * @param table the replicated state with timestamps in this host's clock
-   * @param caughtUp whether this member has applied the committed log once since its start
+   * @param caughtUp whether this member has applied the committed log once since its start, and no
+   *     longer waits for the leader's clock
    * @param vip supplies the VIP's location, if known
    * @param awaitsConversion selects the records whose times may be on another clock for the moment
    */

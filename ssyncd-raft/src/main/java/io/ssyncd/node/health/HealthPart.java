@@ -324,7 +324,7 @@ public final class HealthPart implements Health {
       FeedReadiness.RoleAndSettings setup =
           new FeedReadiness.RoleAndSettings(
               isLeader,
-              cluster.replica().isCaughtUp(),
+              replication.mayExchangeRecords(),
               configured.contains(feed),
               config.promotion().write().contains(feed.kind()),
               standbySyncConfig.keeps(feed),

@@ -26,6 +26,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,6 +47,7 @@ public final class ProposalRouter implements ProposalChannel {
   private final Cluster cluster;
   private final TableView localTimeState;
   private final LeaderClockOffset clock;
+  private final BooleanSupplier mayExchangeRecords;
   private final LocalFeedRegistry feeds;
   private final ProposalQueue queue;
 
@@ -54,11 +56,13 @@ public final class ProposalRouter implements ProposalChannel {
 
   /**
    * @param clock converts this host's timestamps to those of the replicated state
+   * @param mayExchangeRecords supplies the result of {@link #isCaughtUp}
    */
   public ProposalRouter(
       MemberContext context,
       Cluster cluster,
       LeaderClockOffset clock,
+      BooleanSupplier mayExchangeRecords,
       LocalFeedRegistry feeds,
       ProposalQueue queue) {
     this.self = context.name();
@@ -69,6 +73,7 @@ public final class ProposalRouter implements ProposalChannel {
         ClockAdjustedTableView.ofLastKnown(
             context.runtime(), cluster.replica()::lastKnown, clock::aheadMs);
     this.clock = clock;
+    this.mayExchangeRecords = mayExchangeRecords;
     this.feeds = feeds;
     this.queue = queue;
   }
@@ -96,7 +101,7 @@ public final class ProposalRouter implements ProposalChannel {
 
   @Override
   public boolean isCaughtUp() {
-    return cluster.replica().isCaughtUp() && !clock.awaitsFirstReading();
+    return mayExchangeRecords.getAsBoolean();
   }
 
   @Override
@@ -109,7 +114,8 @@ public final class ProposalRouter implements ProposalChannel {
     } catch (IOException e) {
       log.debug("The Raft log cannot be read yet: {}", e.toString());
     }
-    return cluster.replica().isComplete();
+    // A member that only waits for the leader's clock is about to catch up.
+    return cluster.replica().isComplete() && (!cluster.replica().isCaughtUp() || isCaughtUp());
   }
 
   @Override

@@ -67,6 +67,7 @@ public final class RecordMergeCoordinator implements TableListener {
   private final TableView table;
 
   private final LeaderClockOffset clock;
+  private final BooleanSupplier mayExchangeRecords;
 
   /** Whether all members support stable Pound service IDs in session keys. */
   private final BooleanSupplier readsLabels;
@@ -103,6 +104,8 @@ public final class RecordMergeCoordinator implements TableListener {
 
   /**
    * @param clock converts this host's timestamps to those of the replicated state
+   * @param mayExchangeRecords whether this member has caught up, and no longer waits for the
+   *     leader's clock
    * @param leading supplies the leader's access to the proxies and the kernel, or null on a
    *     follower. It is called on the node thread.
    */
@@ -110,6 +113,7 @@ public final class RecordMergeCoordinator implements TableListener {
       MemberContext context,
       Cluster cluster,
       LeaderClockOffset clock,
+      BooleanSupplier mayExchangeRecords,
       Supplier<@Nullable LeaderFeeds> leading) {
     this.runtime = context.runtime();
     this.self = context.name();
@@ -118,6 +122,7 @@ public final class RecordMergeCoordinator implements TableListener {
         ClockAdjustedTableView.ofLastKnown(
             context.runtime(), cluster.replica()::lastKnown, clock::aheadMs);
     this.clock = clock;
+    this.mayExchangeRecords = mayExchangeRecords;
     this.readsLabels = () -> cluster.gate().mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
     this.cluster = cluster;
     this.leading = leading;
@@ -173,7 +178,7 @@ public final class RecordMergeCoordinator implements TableListener {
     heldVipAtLastTick = cluster.vipMonitor().vipWatch().mayReceiveClients();
     lastTickNanos = runtime.nanoTime();
     // Older records can be compared only with a replica that has caught up.
-    boolean caughtUp = isCaughtUp();
+    boolean caughtUp = mayExchangeRecords.getAsBoolean();
     boolean feedsOpened = feedsOpening.update(caughtUp, runtime.nanoTime());
     Long outage = caughtUp && !feedsOpened ? outageBeganNanos : null;
     if (feedsOpened && outageDeletions != null && !hasRecordsToForward()) {
@@ -187,10 +192,6 @@ public final class RecordMergeCoordinator implements TableListener {
         local.changeForwardingSwitch().tick(cluster.vipMonitor().vipWatch());
       }
     }
-  }
-
-  private boolean isCaughtUp() {
-    return cluster.replica().isCaughtUp() && !clock.awaitsFirstReading();
   }
 
   private boolean mayHaveBeenDeletedInOutage(SessionRecord record) {
@@ -207,8 +208,9 @@ public final class RecordMergeCoordinator implements TableListener {
   private void forwardPendingRecordsToLeader() {
     sendScheduled.set(false);
     Duration vipGone = timeSinceThisHostHeldVip();
-    // Until its replica has caught up, this member cannot tell which records are provisional.
-    String leader = isCaughtUp() ? raft.status().leader() : null;
+    // Without the log and the leader's clock, this member cannot tell which records are
+    // provisional.
+    String leader = mayExchangeRecords.getAsBoolean() ? raft.status().leader() : null;
     boolean waiting = false;
     for (Map.Entry<Feed, RecordForwarder> each : forwarders.entrySet()) {
       if (clock.stickTables.awaitsConversion(each.getKey().kind(), table)) {

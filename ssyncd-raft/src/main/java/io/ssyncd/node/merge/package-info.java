@@ -42,7 +42,7 @@
  * <h2>Conflicting backends</h2>
  *
  * <p>A member forwards nothing until it has applied the committed log once and has read the
- * leader's clock, for which it waits up to 3 s. Each record then passes {@link
+ * leader's clock, for which it waits up to about 3 s. Each record then passes {@link
  * io.ssyncd.node.Endpoint#correctIfProvisional}, so that a proxy that has just started replaces no
  * replicated backend.
  *

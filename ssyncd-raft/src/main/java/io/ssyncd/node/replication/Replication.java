@@ -22,6 +22,12 @@ public interface Replication {
 
   LeaderClockOffset clockOffset();
 
+  /**
+   * Returns whether this member has caught up since its start, and no longer waits for the leader's
+   * clock. Only then can it compare its local records with the replicated ones.
+   */
+  boolean mayExchangeRecords();
+
   LeaderPromotion.Snapshot promotion();
 
   /** Returns null if no promotion is active. */

@@ -117,13 +117,24 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
             new ClockAdjustedTableView(runtime, context.table(), aheadMs),
             feeds,
             context.loop(),
-            () -> cluster.replica().isCaughtUp() && !clockOffset.awaitsFirstReading(),
+            this::mayExchangeRecords,
             cluster.vipMonitor()::vipWatch,
             kind -> clockOffset.stickTables.awaitsConversion(kind, context.table()));
     merge =
         new RecordMergeCoordinator(
-            context, cluster, clockOffset, promotion::leaderFeedsOfCurrentTerm);
-    proposals = new ProposalRouter(context, cluster, clockOffset, feeds, promotion.proposalQueue());
+            context,
+            cluster,
+            clockOffset,
+            this::mayExchangeRecords,
+            promotion::leaderFeedsOfCurrentTerm);
+    proposals =
+        new ProposalRouter(
+            context,
+            cluster,
+            clockOffset,
+            this::mayExchangeRecords,
+            feeds,
+            promotion.proposalQueue());
     endpointRequests = new EndpointRequestRouter(context, feeds);
     followerTraffic = new FollowerTrafficDetector(runtime);
     warnings.addAll(Section.FEEDS, feeds::warnings);
@@ -268,14 +279,14 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
     long epoch = context.table().epoch();
     List<MemberInfo> members = cluster.members().listMembers();
     if (clockOffset.awaitsFirstReading()) {
-      // The next refresh would come too late for the first write.
+      // The first write can precede the next refresh(), which normally updates the offsets.
       clockOffset.updateClockOffsetEstimates(members, context.name());
     }
     if (clockOffset.stickTables.update(members, context.name()) && hasStickEntries()) {
       compareAllRecordsAgain();
     }
-    clockOffset.checkForFirstReading(members, cluster.replica().isCaughtUp());
     clockOffset.stickTables.onEpochObserved(epoch, context.name());
+    clockOffset.checkForFirstReading(members, cluster.replica().isCaughtUp());
     promotion.tick(now, cluster.mayHoldVip());
     if (hasStickEntries() && clockOffset.stickTables.takeUnsavedChange()) {
       context
@@ -359,6 +370,11 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
       compareAllRecordsAgain();
       feeds.reconcileEndpointsWithReplicationState();
     }
+  }
+
+  @Override
+  public boolean mayExchangeRecords() {
+    return cluster.replica().isCaughtUp() && !clockOffset.awaitsFirstReading();
   }
 
   private void compareAllRecordsAgain() {
