@@ -56,6 +56,24 @@ class ProvisionalEntriesTest extends HaproxyFixture {
   }
 
   @Test
+  void pausedDaemonDatesARestartThatItMissed() throws Exception {
+    Balancer balancer = new Balancer(bootAndServe());
+    assertThat(balancer.sync().complete()).isTrue();
+
+    // The link needs its own monitor to reconnect.
+    synchronized (balancer.link()) {
+      balancer.haproxy.close();
+      balancer.haproxy.start();
+      awaitEndOfInitialResync(balancer.haproxy);
+      assertThat(balancer.haproxy.visit(CLIENTS)).isNotEqualTo(servers);
+    }
+    await(() -> balancer.link().connectionCount() == 2);
+    balancer.lead();
+
+    assertThat(balancer.haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+
+  @Test
   void clientKeepsItsNewServerIfTheReplicatedOneIsDown() throws Exception {
     HaproxyProcess haproxy = configure(CONFIG).start();
     haproxy.command("disable server shop/a");

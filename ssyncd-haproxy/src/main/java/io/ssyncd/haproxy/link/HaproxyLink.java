@@ -194,12 +194,13 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       AdminSocket.PeersSection section = admin.findConnectedSection();
       AdminSocket.ProcessInfo process = admin.process();
       tables.processStarted = process.started();
-      if (previous == null) {
-        provisional.onFirstConnection(
+      tables.lackedTransfer =
+          previous != null
+              && !section.transferComplete()
+              && !process.started().equals(previous.processStarted);
+      if (previous == null || tables.lackedTransfer) {
+        provisional.onUnknownProcess(
             admin.isFilled(), section.transferComplete(), process.uptime());
-      } else {
-        tables.lackedTransfer =
-            !section.transferComplete() && !process.started().equals(previous.processStarted);
       }
       return section.remotePeers() == 1;
     } catch (IOException e) {

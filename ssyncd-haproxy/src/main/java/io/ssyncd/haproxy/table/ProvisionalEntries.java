@@ -17,7 +17,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A replicated {@code gpt} tag wins unless it is 0, and each counter and rate keeps the higher
  * value. Only the admin socket shows that a server is down. The host's boot counts as the start if
  * the daemon starts more than 5 s after HAProxy without that socket, or after a reload. In a
- * container, that is the boot of the container's host.
+ * container, that is the boot of the container's host. A paused daemon misses a restart in the same
+ * cases.
  */
 public final class ProvisionalEntries {
   /**
@@ -45,8 +46,8 @@ public final class ProvisionalEntries {
     start = starts.ago(0);
   }
 
-  /** Dates a HAProxy that started before the daemon. */
-  public void onFirstConnection(boolean filled, boolean reloaded, Duration uptime) {
+  /** Dates a HAProxy that may have started before the daemon, or while the daemon was paused. */
+  public void onUnknownProcess(boolean filled, boolean reloaded, Duration uptime) {
     if (filled) {
       start = starts.none();
     } else if (!reloaded && uptime.compareTo(MIN_UPTIME) >= 0) {
