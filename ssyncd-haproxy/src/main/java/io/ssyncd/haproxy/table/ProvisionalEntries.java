@@ -71,11 +71,13 @@ public final class ProvisionalEntries {
         || !start.isProvisional(usedMs, replicated.usedMs())) {
       return null;
     }
+    StickEntry converted = replicated.convertTo(local.layout(), local);
+    // The leader would reject a merge that is no newer than its version, so only this HAProxy would
+    // have it.
     StickEntry merged =
-        local.mergeWith(
-            replicated.convertTo(local.layout(), local),
-            hasDownServer.test(replicated),
-            Math.max(usedMs, replicated.usedMs()));
+        replicated.usedMs() > usedMs
+            ? converted
+            : local.mergeWith(converted, hasDownServer.test(replicated), usedMs);
     return merged.hasSameDataAs(local) ? local : merged;
   }
 
