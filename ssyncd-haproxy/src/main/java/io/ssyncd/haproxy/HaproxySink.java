@@ -411,19 +411,18 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     discardProposals(key -> selected.test(key.scope()));
     resetCounters(link.counters().keys(selected))
         .forEach(key -> erased.merge(key.scope(), 1, Integer::sum));
-    if (isDisconnected()) {
-      return erased;
-    }
-    try (PeerWriter haproxy = link.openWriter()) {
-      haproxy.refreshIncludingExpired();
-      for (Scope scope : haproxy.tables().scopes()) {
-        if (selected.test(scope)) {
-          erased.put(scope, erase(haproxy, haproxy.keys(scope)));
-          fullTables.forget(scope);
-        }
-      }
-    }
-    return erased;
+    return eraseIfConnected(
+            haproxy -> {
+              haproxy.refreshIncludingExpired();
+              for (Scope scope : haproxy.tables().scopes()) {
+                if (selected.test(scope)) {
+                  erased.put(scope, erase(haproxy, haproxy.keys(scope)));
+                  fullTables.forget(scope);
+                }
+              }
+              return erased;
+            })
+        .orElse(erased);
   }
 
   int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
@@ -435,13 +434,12 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
                     .filter(key -> config.isSummed(key.scopeName()))
                     .toList())
             .size();
-    if (isDisconnected()) {
-      return counters;
-    }
-    try (PeerWriter haproxy = link.openWriter()) {
-      haproxy.awaitEndOfRead();
-      return counters + erase(haproxy, keys.stream().map(OpaqueKey.class::cast).iterator());
-    }
+    Erasure<Integer> erasure =
+        haproxy -> {
+          haproxy.awaitEndOfRead();
+          return erase(haproxy, keys.stream().map(OpaqueKey.class::cast).iterator());
+        };
+    return counters + eraseIfConnected(erasure).orElse(0);
   }
 
   private void discardProposals(Predicate<OpaqueKey> keys) {
@@ -454,28 +452,55 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   /** Zeroes keys of summed tables, and returns those that a balancer had counted. */
   private List<OpaqueKey> resetCounters(Collection<OpaqueKey> keys)
       throws IOException, InterruptedException {
-    if (keys.isEmpty() || isDisconnected()) {
-      return keys.stream().filter(link.counterExchange()::reset).toList();
+    if (keys.isEmpty()) {
+      return List.of();
     }
+    return eraseIfConnected(haproxy -> resetCounters(haproxy, keys))
+        .orElseGet(() -> keys.stream().filter(link.counterExchange()::reset).toList());
+  }
+
+  private static List<OpaqueKey> resetCounters(PeerWriter haproxy, Collection<OpaqueKey> keys)
+      throws IOException, InterruptedException {
     List<OpaqueKey> counted = new ArrayList<>();
-    try (PeerWriter haproxy = link.openWriter()) {
-      haproxy.awaitEndOfRead();
-      for (OpaqueKey key : keys) {
-        if (haproxy.resetCounters(key)) {
-          counted.add(key);
-        }
+    haproxy.awaitEndOfRead();
+    for (OpaqueKey key : keys) {
+      if (haproxy.resetCounters(key)) {
+        counted.add(key);
       }
-      haproxy.flush();
-      // An update that crossed the reset has brought an old count back.
-      for (OpaqueKey key : counted) {
-        boolean unused = haproxy.resetCounters(key);
-      }
-      haproxy.flush();
     }
+    haproxy.flush();
+    // An update that crossed the reset has brought an old count back.
+    for (OpaqueKey key : counted) {
+      boolean unused = haproxy.resetCounters(key);
+    }
+    haproxy.flush();
     return counted;
   }
 
-  /** Without a connection nothing needs erasing, because the next one starts with a full write. */
+  private interface Erasure<T> {
+    T run(PeerWriter haproxy) throws IOException, InterruptedException;
+  }
+
+  /**
+   * Repeats an erasure that a reload interrupts. Returns empty if HAProxy is or becomes
+   * unreachable. Nothing needs erasing then, because the next connection starts with a full write.
+   */
+  private <T> Optional<T> eraseIfConnected(Erasure<T> erasure)
+      throws IOException, InterruptedException {
+    for (int attempt = 1; !isDisconnected(); attempt++) {
+      try (PeerWriter haproxy = link.openWriter()) {
+        return Optional.of(erasure.run(haproxy));
+      } catch (IOException e) {
+        boolean mayRetry =
+            e instanceof PeerWriter.ConnectionClosedException && attempt < MAX_ATTEMPTS;
+        if (!mayRetry && !isDisconnected()) {
+          throw e;
+        }
+      }
+    }
+    return Optional.empty();
+  }
+
   private boolean isDisconnected() {
     return link.problem() != null && link.tables() == null;
   }

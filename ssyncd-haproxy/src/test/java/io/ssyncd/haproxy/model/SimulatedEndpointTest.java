@@ -192,6 +192,35 @@ class SimulatedEndpointTest {
   }
 
   @Test
+  void purgeAndClearSucceedRightAfterHaproxyHasDied() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    leader.populate(1);
+    leader.haproxy.kill();
+    assertThat(leader.endpoint.forget(List.of(site.onlyRecord().key()))).isZero();
+
+    leader.haproxy.start();
+    site.await(() -> leader.link().problem() == null);
+    leader.haproxy.kill();
+    assertThat(leader.endpoint.clear(Set.of())).isEmpty();
+  }
+
+  /** The two uses are too close for a read to tell which is the later one. */
+  @Test
+  void restartedStandbyGivesUpABanThatALaterUseOnTheLeaderHasReplaced() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    Site.Balancer standby = site.new Balancer("a", "b");
+    site.await(() -> standby.link().tables() != null);
+    standby.haproxy.command("set table shop key client0 data.gpt0 1");
+    site.simulator.runFor(Duration.ofMillis(500));
+    leader.populate(1);
+
+    standby.follow();
+
+    assertThat(standby.haproxy.assignments()).isEqualTo(leader.haproxy.assignments());
+    assertThat(standby.haproxy.tagOf("client0")).isZero();
+  }
+
+  @Test
   void writesOnlySmallCommitsToAFilledProcessWithoutBlocking() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
     Site.Balancer standby = site.new Balancer("b", "a");

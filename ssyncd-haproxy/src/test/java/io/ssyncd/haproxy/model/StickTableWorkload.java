@@ -40,6 +40,9 @@ final class StickTableWorkload {
   /** How long active-active balancers wait for each other's {@code clear table}. */
   private static final long CLEAR_WINDOW_MS = 30_000;
 
+  /** A request that a partition has swallowed delays the forwarding for this long. */
+  private static final long FORWARDING_TIMEOUT_MS = 5000;
+
   private enum Action {
     NONE,
     /** A client without a server gets one, and a tracking rule may then see it elsewhere. */
@@ -296,8 +299,11 @@ final class StickTableWorkload {
       if (!left.equals(found)) {
         quietSinceMs = nowMs();
       }
+      // The restore merges the committed entry into one that merely looks like the result.
       boolean outdated =
-          action != Action.NONE && (!isResult(found) || (done && !found.equals(committed)));
+          action != Action.NONE
+              && (!isResult(found)
+                  || ((done || unrestored.contains(balancer)) && !found.equals(committed)));
       if (!activeActive && outdated && (done || !balancer.equals(actor))) {
         limit = Exemption.CLIENT_USED_BOTH_SIDES;
       }
@@ -342,10 +348,13 @@ final class StickTableWorkload {
             || (!activeActive && daemonDownMs[actor.index] >= beganMs - 1000)) {
           limit = Exemption.CHANGE_NOT_COMMITTED;
         } else if (purgedMs >= beganMs - 5000
-            && cutOffMs[actor.index] >= purgedMs
+            && cutOffMs[actor.index] >= purgedMs - FORWARDING_TIMEOUT_MS
             && record == null) {
           limit = Exemption.BALANCER_MISSED_PURGE;
         }
+      }
+      if (action == Action.LIFT && beganMs - actor.startedMs < TICK_MS) {
+        limit = Exemption.PROXY_NOT_RESTORED;
       }
       for (Balancer each : balancers) {
         // On a new connection, a daemon cannot tell who has written an entry.
@@ -396,7 +405,8 @@ final class StickTableWorkload {
                 && committed.server() != null
                 && !previous.server().equals(committed.server());
         // The leader deletes an entry again if the purge has overtaken its change.
-        boolean racesWithPurge = action == Action.PURGE && busy && nowMs() - purgedMs < 1000;
+        boolean racesWithPurge =
+            action == Action.PURGE && !users.isEmpty() && nowMs() - purgedMs < 1000;
         require(
             limit != null || racesWithPurge || (isResult(committed) && !moved),
             "changed from " + previous + " to " + committed);

@@ -26,7 +26,10 @@ public enum Exemption {
   /** failover.md, "What is lost when": the balancer failed before its change was committed. */
   CHANGE_NOT_COMMITTED,
 
-  /** active-active.md, "Limits": a balancer that missed a purge can lose unreplicated entries. */
+  /**
+   * active-active.md, "Limits", and limitations.md: a balancer that missed a purge can lose
+   * unreplicated entries.
+   */
   BALANCER_MISSED_PURGE,
 
   /** active-active.md, "Limits": a ban that was lifted while a daemon was down returns with it. */
