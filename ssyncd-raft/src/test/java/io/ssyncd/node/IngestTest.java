@@ -22,6 +22,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class IngestTest {
   @RegisterExtension final VirtualTime time = new VirtualTime();
@@ -120,6 +122,35 @@ class IngestTest {
     cluster.awaitSessionCountOnAll(2);
     assertThat(batches()).extracting(Entry.Batch::sequence).containsExactly(1L, 1L, 1L, 1L, 2L);
     assertThat(cluster.node("a").mutations()).isEqualTo(2);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void changesThatACommandOvertakesDoNotUndoIt(boolean clears) throws Exception {
+    ScriptedEndpoint pound = startSettledLeaderAndGetPound();
+    pound.putRecord(session("in flight", 1));
+    pound.putRecord(session("queued", 1));
+    cluster.awaitSessionCountOnAll(2);
+    cluster.log.holdProposals("a");
+    pound.putRecord(session("in flight", 2));
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
+    pound.putRecord(session("queued", 2));
+    pound.putRecord(session("new", 2));
+
+    if (clears) {
+      time.await(cluster.node("b").clear(Kind.HTTP, null));
+    } else {
+      assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
+    }
+    cluster.log.releaseProposals("a");
+    pound.putRecord(session("later", 3));
+    time.runFor(SETTLE_TIME);
+
+    assertThat(cluster.node("c").table().records(session("later", 3).key().scope()))
+        .containsExactlyInAnyOrderElementsOf(
+            clears
+                ? List.of(session("later", 3))
+                : List.of(session("later", 3), session("new", 2)));
   }
 
   @Test

@@ -7,7 +7,6 @@ import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
-import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
@@ -163,7 +162,8 @@ public final class FeedIntake implements PollingIntake {
         return true;
       }
       if (mutation instanceof Mutation.ClearScope clear) {
-        dropPendingChanges(clear.scope());
+        // The deletion must be committed before any change that is queued after it.
+        dropPendingChanges(each -> each.scope().equals(clear.scope()));
       }
       Object key = keyOf(mutation);
       Mutation before = pending.get(key);
@@ -368,14 +368,24 @@ public final class FeedIntake implements PollingIntake {
   }
 
   /**
-   * Drops the queued changes of a farm, table or map. Called when a deletion of all its records is
-   * queued, which makes those changes obsolete. The deletion must be committed before any change
-   * that is queued after it.
+   * Drops the uncommitted versions of records that an operator has just purged or cleared.
+   *
+   * @return the keys that the batch in flight may still bring back
    */
-  private void dropPendingChanges(Scope scope) {
+  List<SessionKey> discardRecords(Predicate<SessionKey> keys) {
+    Predicate<Mutation> obsolete =
+        each -> each instanceof Mutation.Put put && keys.test(put.session().key());
+    synchronized (pending) {
+      dropPendingChanges(obsolete);
+      counters.setQueueDepth(pending.size());
+      return inFlight.stream().filter(obsolete).map(each -> (SessionKey) keyOf(each)).toList();
+    }
+  }
+
+  private void dropPendingChanges(Predicate<Mutation> obsolete) {
     for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
       Mutation mutation = next.next();
-      if (mutation.scope().equals(scope)) {
+      if (obsolete.test(mutation)) {
         next.remove();
         bytes -= estimateBytes(mutation);
       }

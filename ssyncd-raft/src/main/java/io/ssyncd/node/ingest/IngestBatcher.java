@@ -27,6 +27,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -70,7 +71,8 @@ public final class IngestBatcher {
 
   private @Nullable InFlightBatch currentBatch;
   private final ProposalQueue.Term proposalTerm =
-      new ProposalQueue.Term(this::isSupportedByAllMembers, this::proposeNextBatch);
+      new ProposalQueue.Term(
+          this::isSupportedByAllMembers, this::proposeNextBatch, this::discardRecords);
   private @Nullable ProposalQueue proposals;
   private long sequence;
   private int roundRobinOffset;
@@ -172,6 +174,10 @@ public final class IngestBatcher {
     intakes.remove(intake);
     intake.close();
     thread.execute(this::completeQueueDrainFutures);
+  }
+
+  private List<SessionKey> discardRecords(Predicate<SessionKey> keys) {
+    return intakes.stream().flatMap(intake -> intake.discardRecords(keys).stream()).toList();
   }
 
   /** Signals that a queue has new changes. Thread-safe; never blocks. */

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -27,6 +28,8 @@ import org.jspecify.annotations.Nullable;
  * Holds the proposals of all members on the leader. A proposal is decided when it enters a batch,
  * because all earlier batches have been applied by then. Unlike a {@link FeedIntake}, this queue
  * keeps every proposal for a key, in the order of arrival.
+ *
+ * <p>This class also keeps the leader's other uncommitted changes from undoing a purge or a clear.
  *
  * <p>The public methods are thread-safe. The state is confined to the ingest thread.
  */
@@ -41,8 +44,15 @@ public final class ProposalQueue implements TableListener {
         SessionRecord proposal, @Nullable SessionRecord held, TableView state);
   }
 
-  /** The batcher of one leader term. */
-  record Term(Predicate<Kind> isSupportedByAllMembers, Runnable proposeNextBatch) {}
+  /**
+   * The batcher of one leader term.
+   *
+   * @param discardRecords calls {@link FeedIntake#discardRecords} on all of its queues
+   */
+  record Term(
+      Predicate<Kind> isSupportedByAllMembers,
+      Runnable proposeNextBatch,
+      Function<Predicate<SessionKey>, List<SessionKey>> discardRecords) {}
 
   private record Request(
       Decider decider, Deque<SessionRecord> undecided, CompletableFuture<Boolean> done) {}
@@ -193,10 +203,15 @@ public final class ProposalQueue implements TableListener {
 
   /** The task precedes the completion of a later batch, because both follow the log's order. */
   private void deleteAgainIfInFlight(Predicate<Mutation> wasApplied) {
+    Predicate<SessionKey> wasDeleted = key -> wasApplied.test(new Mutation.Delete(key));
     thread.execute(
-        () ->
-            derivedKeys.stream()
-                .filter(key -> wasApplied.test(new Mutation.Delete(key)))
-                .forEach(keysToDeleteAgain::add));
+        () -> {
+          derivedKeys.stream().filter(wasDeleted).forEach(keysToDeleteAgain::add);
+          Term current = term;
+          if (current != null) {
+            keysToDeleteAgain.addAll(current.discardRecords().apply(wasDeleted));
+            current.proposeNextBatch().run();
+          }
+        });
   }
 }

@@ -34,7 +34,8 @@ class ProposalQueueTest {
   private final NodeLoop thread = MemberRuntime.system().newLoop("ingest");
   private final SessionTable table = new SessionTable();
   private final ProposalQueue queue = new ProposalQueue(thread, table);
-  private final ProposalQueue.Term term = new ProposalQueue.Term(kind -> true, () -> {});
+  private final ProposalQueue.Term term =
+      new ProposalQueue.Term(kind -> true, () -> {}, keys -> List.of());
   private long sequence;
 
   @BeforeEach
