@@ -389,6 +389,21 @@ class NodeOperatorCommandsTest {
   }
 
   @Test
+  void newDaemonExecutesAClearAsSoonAsItLeads() throws Exception {
+    startLeaderWithTwoSessions();
+    time.awaitThat(cluster.node("b")::hasCaughtUpWithLogSinceStartup);
+    cluster.stop("c");
+    cluster.log.depose();
+    cluster.start("c");
+    cluster.electAndAwaitIngest("c");
+
+    // The first read barrier of c has failed, and its retry is not due yet.
+    time.await(cluster.node("b").clear(Kind.HTTP, Scope.farm("f1")));
+
+    time.awaitThat(() -> cluster.farmEndpoint("c").count("clear") == 1);
+  }
+
+  @Test
   void memberWarnsAboutFailedClearCommandUntilRetrySucceeds() throws Exception {
     startLeaderWithTwoSessions();
     cluster.farmEndpoint("b").unreachable = true;

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -40,6 +41,7 @@ public final class LocalReplica {
   private final ReplicaFreshness freshness;
   private boolean logWasRead;
   private volatile long barrierIndex = Long.MAX_VALUE;
+  private final AtomicLong firstOwnEntryIndex = new AtomicLong(Long.MAX_VALUE);
 
   /**
    * @param serviceCodes the codes of the other state machines in the log, which the copy omits
@@ -90,9 +92,17 @@ public final class LocalReplica {
     return barrierIndex != Long.MAX_VALUE;
   }
 
-  /** Returns whether an entry may be a replayed one. Until the barrier succeeds, any entry may. */
+  /**
+   * Returns whether an entry may be a replayed one. Any entry may, until the barrier succeeds or
+   * this member leads.
+   */
   public boolean mayBeReplayed(long index) {
-    return index <= barrierIndex;
+    return index <= Math.min(barrierIndex, firstOwnEntryIndex.get());
+  }
+
+  /** Call when this leader has applied the first entry of its term. No later entry is a replay. */
+  public void onTermOpened(long index) {
+    firstOwnEntryIndex.accumulateAndGet(index, Math::min);
   }
 
   /** Returns the temporary copy while it is ahead, and otherwise the replicated state. */

@@ -302,6 +302,7 @@ public final class LeaderPromotion {
 
   private void onFirstEntryOfTermApplied(LeaderTerm activeTerm, long firstEntryIndex) {
     activeTerm.setFirstEntryIndex(firstEntryIndex);
+    cluster.replica().onTermOpened(firstEntryIndex);
     transitionTo(
         NodeState.CAUGHT_UP,
         "This member has applied the Raft log up to entry " + firstEntryIndex + ".");
