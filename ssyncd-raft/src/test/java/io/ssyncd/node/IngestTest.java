@@ -142,6 +142,7 @@ class IngestTest {
     } else {
       assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
     }
+    cluster.awaitSessionCountOnAll(0);
     cluster.log.releaseProposals("a");
     pound.putRecord(session("later", 3));
     time.runFor(SETTLE_TIME);

@@ -375,6 +375,27 @@ class RecordMergeTest {
   }
 
   @Test
+  void repeatedDeletionSparesASessionThatWasForwardedAfterThePurge() throws Exception {
+    startLedByA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1_000));
+    cluster.awaitSessionCountOnAll(1);
+    time.runFor(TestCluster.SETTLE_TIME);
+    cluster.log.holdProposals("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 2_000));
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
+    assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
+    time.runFor(Duration.ofSeconds(2));
+    HttpSession returned = session("k", time.runtime().currentTimeMillis());
+    cluster.farmEndpoint("b").putRecord(returned);
+    time.runFor(Duration.ofMillis(200));
+
+    cluster.log.releaseProposals("a");
+    time.runFor(TestCluster.SETTLE_TIME);
+
+    assertThat(replicatedSession("c", "k")).isEqualTo(returned);
+  }
+
+  @Test
   void healedPartitionDoesNotResurrectClearedOrPurgedSessions() throws Exception {
     startLedByA();
     time.awaitThat(cluster.node("a")::hasCaughtUpWithLogSinceStartup);

@@ -10,12 +10,15 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -61,6 +64,12 @@ public final class FeedIntake implements PollingIntake {
 
   /** The changes from this queue that are in the batch awaiting its commit. */
   private final List<Mutation> inFlight = new ArrayList<>();
+
+  /** The keys of each purge or clear that was applied since this queue was last used. */
+  private final Queue<Predicate<SessionKey>> commands = new ConcurrentLinkedQueue<>();
+
+  /** The keys that the batch in flight restores, although such a command has overtaken it. */
+  private final Queue<SessionKey> keysToDeleteAgain = new ArrayDeque<>();
 
   private Function<SessionRecord, Optional<SessionRecord>> recordFilter = Optional::of;
   private Consumer<SessionRecord> uncommitted = record -> {};
@@ -146,6 +155,7 @@ public final class FeedIntake implements PollingIntake {
   /** Works like {@link #offer}, but keeps an already queued record that is at least as new. */
   boolean enqueueIfNewer(Mutation.Put put) {
     synchronized (pending) {
+      applyCommands();
       return (pending.get(keyOf(put)) instanceof Mutation.Put queued
               && queued.session().usedMs() >= put.session().usedMs())
           || offer(put);
@@ -161,6 +171,7 @@ public final class FeedIntake implements PollingIntake {
         }
         return true;
       }
+      applyCommands();
       if (mutation instanceof Mutation.ClearScope clear) {
         // The deletion must be committed before any change that is queued after it.
         dropPendingChanges(each -> each.scope().equals(clear.scope()));
@@ -224,6 +235,7 @@ public final class FeedIntake implements PollingIntake {
     // The source offers changes under its own locks, so this queue must not be locked yet.
     awaitsPoll = poller.getAsBoolean();
     synchronized (pending) {
+      applyCommands();
       boolean moved = false;
       for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
         Mutation mutation = next.next();
@@ -258,6 +270,7 @@ public final class FeedIntake implements PollingIntake {
   /** Forgets the in-flight changes. Called after their batch was committed. */
   void onBatchCommitted() {
     synchronized (pending) {
+      applyCommands();
       inFlight.clear();
     }
   }
@@ -323,7 +336,8 @@ public final class FeedIntake implements PollingIntake {
 
   boolean isEmpty() {
     synchronized (pending) {
-      return pending.isEmpty();
+      applyCommands();
+      return pending.isEmpty() && keysToDeleteAgain.isEmpty();
     }
   }
 
@@ -334,6 +348,8 @@ public final class FeedIntake implements PollingIntake {
   void close() {
     synchronized (pending) {
       closed = true;
+      applyCommands();
+      keysToDeleteAgain.clear();
       reportUncommittedRecords();
       inFlight.clear();
       pending.clear();
@@ -368,17 +384,34 @@ public final class FeedIntake implements PollingIntake {
   }
 
   /**
-   * Drops the uncommitted versions of records that an operator has just purged or cleared.
-   *
-   * @return the keys that the batch in flight may still bring back
+   * Keeps the changes that were offered until now from undoing a purge or a clear. Takes no lock,
+   * because the thread that applies the log must not wait for a record filter.
    */
-  List<SessionKey> discardRecords(Predicate<SessionKey> keys) {
-    Predicate<Mutation> obsolete =
-        each -> each instanceof Mutation.Put put && keys.test(put.session().key());
-    synchronized (pending) {
+  void onRecordsDeleted(Predicate<SessionKey> keys) {
+    commands.add(keys);
+    onChangeQueued.run();
+  }
+
+  /** Call with the lock, before each use of the queued or in-flight changes. */
+  private void applyCommands() {
+    while (!commands.isEmpty()) {
+      Predicate<SessionKey> keys = commands.remove();
+      Predicate<Mutation> obsolete =
+          each -> each instanceof Mutation.Put put && keys.test(put.session().key());
       dropPendingChanges(obsolete);
       counters.setQueueDepth(pending.size());
-      return inFlight.stream().filter(obsolete).map(each -> (SessionKey) keyOf(each)).toList();
+      inFlight.stream()
+          .filter(obsolete)
+          .forEach(each -> keysToDeleteAgain.add((SessionKey) keyOf(each)));
+    }
+  }
+
+  void drainRepeatedDeletionsInto(BatchBuilder batch) {
+    synchronized (pending) {
+      while (!keysToDeleteAgain.isEmpty()
+          && batch.add(new Mutation.Delete(keysToDeleteAgain.element()))) {
+        keysToDeleteAgain.remove();
+      }
     }
   }
 

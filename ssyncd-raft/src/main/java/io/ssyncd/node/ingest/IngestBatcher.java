@@ -72,7 +72,7 @@ public final class IngestBatcher {
   private @Nullable InFlightBatch currentBatch;
   private final ProposalQueue.Term proposalTerm =
       new ProposalQueue.Term(
-          this::isSupportedByAllMembers, this::proposeNextBatch, this::discardRecords);
+          this::isSupportedByAllMembers, this::proposeNextBatch, this::onRecordsDeleted);
   private @Nullable ProposalQueue proposals;
   private long sequence;
   private int roundRobinOffset;
@@ -176,8 +176,8 @@ public final class IngestBatcher {
     thread.execute(this::completeQueueDrainFutures);
   }
 
-  private List<SessionKey> discardRecords(Predicate<SessionKey> keys) {
-    return intakes.stream().flatMap(intake -> intake.discardRecords(keys).stream()).toList();
+  private void onRecordsDeleted(Predicate<SessionKey> keys) {
+    intakes.forEach(intake -> intake.onRecordsDeleted(keys));
   }
 
   /** Signals that a queue has new changes. Thread-safe; never blocks. */
@@ -323,6 +323,8 @@ public final class IngestBatcher {
   private Set<FeedIntake> drainQueuesIntoBatch() {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
+    // These come first, so that they erase no version from after the operator's command.
+    all.forEach(intake -> intake.drainRepeatedDeletionsInto(builder));
     FeedIntake ahead = priorityIntake;
     if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::mayPropose)) {
       from.add(ahead);

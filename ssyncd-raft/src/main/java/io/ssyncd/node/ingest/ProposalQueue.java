@@ -20,7 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -28,8 +28,6 @@ import org.jspecify.annotations.Nullable;
  * Holds the proposals of all members on the leader. A proposal is decided when it enters a batch,
  * because all earlier batches have been applied by then. Unlike a {@link FeedIntake}, this queue
  * keeps every proposal for a key, in the order of arrival.
- *
- * <p>This class also keeps the leader's other uncommitted changes from undoing a purge or a clear.
  *
  * <p>The public methods are thread-safe. The state is confined to the ingest thread.
  */
@@ -47,12 +45,12 @@ public final class ProposalQueue implements TableListener {
   /**
    * The batcher of one leader term.
    *
-   * @param discardRecords calls {@link FeedIntake#discardRecords} on all of its queues
+   * @param onRecordsDeleted called on the applying thread with the keys of each purge or clear
    */
   record Term(
       Predicate<Kind> isSupportedByAllMembers,
       Runnable proposeNextBatch,
-      Function<Predicate<SessionKey>, List<SessionKey>> discardRecords) {}
+      Consumer<Predicate<SessionKey>> onRecordsDeleted) {}
 
   private record Request(
       Decider decider, Deque<SessionRecord> undecided, CompletableFuture<Boolean> done) {}
@@ -71,7 +69,7 @@ public final class ProposalQueue implements TableListener {
   private final Deque<SessionKey> keysToDeleteAgain = new ArrayDeque<>();
 
   private int undecidedCount;
-  private @Nullable Term term;
+  private volatile @Nullable Term term;
 
   /**
    * @param thread the ingest thread
@@ -191,27 +189,23 @@ public final class ProposalQueue implements TableListener {
       return;
     }
     if (entry instanceof Entry.Purge purge && !purge.deletes().isEmpty()) {
-      deleteAgainIfInFlight(new HashSet<>(purge.deletes())::contains);
+      cancelUncommittedChanges(new HashSet<>(purge.deletes())::contains);
     } else if (entry instanceof Entry.Command command
         && command.operation() instanceof Entry.Operation.Clear clear) {
-      deleteAgainIfInFlight(
+      cancelUncommittedChanges(
           delete ->
               delete.scope().kind() == clear.kind()
                   && (clear.scope() == null || delete.scope().equals(clear.scope())));
     }
   }
 
-  /** The task precedes the completion of a later batch, because both follow the log's order. */
-  private void deleteAgainIfInFlight(Predicate<Mutation> wasApplied) {
+  private void cancelUncommittedChanges(Predicate<Mutation> wasApplied) {
     Predicate<SessionKey> wasDeleted = key -> wasApplied.test(new Mutation.Delete(key));
-    thread.execute(
-        () -> {
-          derivedKeys.stream().filter(wasDeleted).forEach(keysToDeleteAgain::add);
-          Term current = term;
-          if (current != null) {
-            keysToDeleteAgain.addAll(current.discardRecords().apply(wasDeleted));
-            current.proposeNextBatch().run();
-          }
-        });
+    // The task precedes the completion of a later batch, because both follow the log's order.
+    thread.execute(() -> derivedKeys.stream().filter(wasDeleted).forEach(keysToDeleteAgain::add));
+    Term current = term;
+    if (current != null) {
+      current.onRecordsDeleted().accept(wasDeleted);
+    }
   }
 }

@@ -35,7 +35,7 @@ class ProposalQueueTest {
   private final SessionTable table = new SessionTable();
   private final ProposalQueue queue = new ProposalQueue(thread, table);
   private final ProposalQueue.Term term =
-      new ProposalQueue.Term(kind -> true, () -> {}, keys -> List.of());
+      new ProposalQueue.Term(kind -> true, () -> {}, keys -> {});
   private long sequence;
 
   @BeforeEach
