@@ -482,27 +482,26 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   }
 
   /**
-   * Repeats an erasure that a reload interrupts. Returns empty if HAProxy is or becomes
-   * unreachable. Nothing needs erasing then, because the next connection starts with a full write.
+   * Repeats an erasure that a reload interrupts. Returns empty if HAProxy is already unreachable,
+   * or exits meanwhile. The full write of the next connection then erases the idle entries.
    */
   private <T> Optional<T> eraseIfConnected(Erasure<T> erasure)
       throws IOException, InterruptedException {
-    for (int attempt = 1; !isDisconnected(); attempt++) {
+    if (link.problem() != null && link.tables() == null) {
+      return Optional.empty();
+    }
+    for (int attempt = 1; ; attempt++) {
       try (PeerWriter haproxy = link.openWriter()) {
         return Optional.of(erasure.run(haproxy));
       } catch (IOException e) {
-        boolean mayRetry =
-            e instanceof PeerWriter.ConnectionClosedException && attempt < MAX_ATTEMPTS;
-        if (!mayRetry && !isDisconnected()) {
+        if (link.hasExited()) {
+          return Optional.empty();
+        }
+        if (!(e instanceof PeerWriter.ConnectionClosedException) || attempt == MAX_ATTEMPTS) {
           throw e;
         }
       }
     }
-    return Optional.empty();
-  }
-
-  private boolean isDisconnected() {
-    return link.problem() != null && link.tables() == null;
   }
 
   private int erase(PeerWriter haproxy, Iterator<OpaqueKey> keys)

@@ -91,6 +91,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private volatile MemberRuntime.@Nullable Worker thread;
   private volatile @Nullable PeerConnection connection;
   private volatile @Nullable Warning problem;
+  private volatile boolean refused;
 
   private volatile long reloadDeadlineNanos;
   private final UnknownServerRecovery recovery = new UnknownServerRecovery();
@@ -137,6 +138,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private Duration connectAndServe() throws InterruptedException {
     try (PeerSocket socket = new PeerSocket(runtime, config.connector(), config.peer())) {
       socket.connect(config.name());
+      refused = false;
       LocalTables tables = new LocalTables(runtime, this, previousTables);
       boolean onlyPeer = inspectProcess(tables, previousTables);
       previousTables = tables;
@@ -171,7 +173,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     } catch (PeerSocket.RefusedException e) {
       onFailure(unreachable(e.getMessage()), Duration.ZERO);
     } catch (IOException e) {
-      if (previousTables != null && e instanceof ConnectException) {
+      refused = e instanceof ConnectException;
+      if (previousTables != null && refused) {
         previousTables.connectionRefused = true;
       }
       onFailure(unreachable(e.getMessage()), GRACE);
@@ -198,7 +201,11 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
           previous != null
               && !section.transferComplete()
               && !process.started().equals(previous.processStarted);
-      if (previous == null || tables.lackedTransfer) {
+      // A transfer that is merely slow does not make the process an empty one.
+      if (previous == null
+          || (tables.lackedTransfer
+              && previous.processStarted != null
+              && !section.transferStarted())) {
         provisional.onUnknownProcess(
             admin.isFilled(), section.transferComplete(), process.uptime());
       }
@@ -265,6 +272,11 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return problem;
   }
 
+  /** Returns whether the peer socket refuses connections, so that no process has any tables. */
+  public boolean hasExited() {
+    return refused;
+  }
+
   /**
    * Returns whether a filled HAProxy was replaced a moment ago, and the new process has neither
    * been written yet nor shown that it started empty.
@@ -312,8 +324,9 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   }
 
   private synchronized PeerConnection awaitConnection() throws IOException, InterruptedException {
-    while (connection == null) {
-      if (problem != null) {
+    // The link's thread is about to discard a closed connection.
+    while (connection == null || connection.session.tables.isClosed()) {
+      if (connection == null && problem != null) {
         throw new IOException(problem.text());
       }
       runtime.waitOn(this);
@@ -405,7 +418,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       if (intake instanceof PollingIntake polling) {
         polling.setPoller(this::pollUpdates);
       }
-      publisher.switchTo(intake, null, 0);
+      switchReceiver(intake, null, 0);
       resync();
     }
   }
@@ -418,13 +431,22 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   @Override
   public void startReportingLocalChangesAsFollower(StandbyIntake intake, long sinceMs) {
     pollUpdates();
-    publisher.switchTo(null, intake, sinceMs);
+    switchReceiver(null, intake, sinceMs);
   }
 
   @Override
   public void stop() {
     pollUpdates();
-    publisher.switchTo(null, null, 0);
+    switchReceiver(null, null, 0);
+  }
+
+  private void switchReceiver(
+      @Nullable Intake leader, @Nullable StandbyIntake standby, long sinceMs) {
+    LocalTables tables = tables();
+    if (publisher.switchTo(leader, standby, sinceMs) && tables != null) {
+      // The mirror has already dropped those entries, so no read would find that they are missing.
+      tables.requestFullWrite();
+    }
   }
 
   @Override

@@ -61,10 +61,16 @@ public final class ChangePublisher {
     this.config = config;
   }
 
-  /** Selects the receiver of changes. At most one of the two may be non-null. */
-  public synchronized void switchTo(
+  /**
+   * Selects the receiver of changes. At most one of the two may be non-null.
+   *
+   * @return whether the former receiver has deletions that may never be committed
+   */
+  public synchronized boolean switchTo(
       @Nullable Intake newLeader, @Nullable StandbyIntake newStandby, long sinceMs) {
     flushDeferred();
+    prunePendingDeletions();
+    boolean hadPendingDeletions = !pendingDeletions.isEmpty();
     leader = newLeader;
     standby = newStandby;
     outageBeganMs = newStandby != null && sinceMs < standbySinceMs ? sinceMs : outageBeganMs;
@@ -72,6 +78,7 @@ public final class ChangePublisher {
     readStartedAsLeader = false;
     verifiedAsLeader = false;
     pendingDeletions.clear();
+    return hadPendingDeletions;
   }
 
   public boolean isIngesting() {

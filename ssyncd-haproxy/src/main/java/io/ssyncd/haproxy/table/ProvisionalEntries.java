@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A replicated {@code gpt} tag wins unless it is 0, and each counter and rate keeps the higher
  * value. Only the admin socket shows that a server is down. The host's boot counts as the start if
  * the daemon starts more than 5 s after HAProxy without that socket, or after a reload. In a
- * container, that is the boot of the container's host. A paused daemon misses a restart in the same
- * cases.
+ * container, that is the boot of the container's host. A daemon that was paused for the first 5 s
+ * of a new process needs that socket too.
  */
 public final class ProvisionalEntries {
   /**
@@ -72,8 +72,7 @@ public final class ProvisionalEntries {
       return null;
     }
     StickEntry converted = replicated.convertTo(local.layout(), local);
-    // The leader would reject a merge that is no newer than its version, so only this HAProxy would
-    // have it.
+    // A later use on another balancer wins whole, because an older merge would not be replicated.
     StickEntry merged =
         replicated.usedMs() > usedMs
             ? converted

@@ -9,6 +9,7 @@ import io.ssyncd.haproxy.model.HaproxyProxies.Data;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.node.Endpoint;
+import io.ssyncd.node.Intake;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.Warning;
@@ -422,6 +423,41 @@ class SimulatedEndpointTest {
     standby.endpoint.sink().changed(all.subList(writtenMutations, all.size()));
     writtenMutations = all.size();
     standby.sync();
+  }
+
+  @Test
+  void deposedLeaderRestoresAnEntryWhoseDeletionWasNotCommitted() throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    SortedMap<String, String> servers = leader.populate(2);
+    List<Mutation> uncommitted = new ArrayList<>();
+    leader
+        .link()
+        .start(
+            new Intake() {
+              @Override
+              public boolean offer(Mutation mutation) {
+                return uncommitted.add(mutation);
+              }
+
+              @Override
+              public TableView table() {
+                return site.cluster.table();
+              }
+
+              @Override
+              public void replaced() {}
+            });
+    site.simulator.runFor(Duration.ofSeconds(5));
+    leader.haproxy.command("clear table shop key client0");
+    site.await(() -> !uncommitted.isEmpty());
+
+    leader.link().stop();
+    leader
+        .endpoint
+        .sink()
+        .write(WriteOrder.ofPromotion(site.cluster.table(), WriteOrder.Fence.NONE));
+
+    assertThat(leader.haproxy.assignments()).isEqualTo(servers);
   }
 
   @Test

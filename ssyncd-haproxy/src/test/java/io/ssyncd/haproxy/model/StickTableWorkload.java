@@ -43,6 +43,8 @@ final class StickTableWorkload {
   /** A request that a partition has swallowed delays the forwarding for this long. */
   private static final long FORWARDING_TIMEOUT_MS = 5000;
 
+  private static final long VIP_POLL_MS = 500;
+
   private enum Action {
     NONE,
     /** A client without a server gets one, and a tracking rule may then see it elsewhere. */
@@ -68,6 +70,12 @@ final class StickTableWorkload {
   /** When each balancer last lacked a daemon, a quorum or a proxy that was past its start. */
   private final long[] cutOffMs;
 
+  /** When each balancer was last unable to reach a leader. */
+  private final long[] noQuorumMs;
+
+  /** When each balancer last received no clients. */
+  private final long[] notServingMs;
+
   /** When any balancer was last cut off, or the leader changed. */
   private long disturbedMs;
 
@@ -84,6 +92,8 @@ final class StickTableWorkload {
     this.random = site.simulator().random();
     this.daemonDownMs = new long[balancers.size()];
     this.cutOffMs = new long[balancers.size()];
+    this.notServingMs = new long[balancers.size()];
+    this.noQuorumMs = new long[balancers.size()];
   }
 
   void start() {
@@ -113,9 +123,12 @@ final class StickTableWorkload {
       leader = site.leader();
       disturbedMs = nowMs();
     }
+    List<Integer> serving = site.serving();
     for (Balancer balancer : balancers) {
       int i = balancer.index;
+      notServingMs[i] = serving.contains(i) ? notServingMs[i] : nowMs();
       boolean hasQuorum = leader >= 0 && site.isConnected(i, leader);
+      noQuorumMs[i] = hasQuorum ? noQuorumMs[i] : nowMs();
       boolean stillBehind = activeActive && !hasQuorum && nowMs() - daemonDownMs[i] <= TICK_MS;
       if (!site.daemonRuns(i) || stillBehind) {
         daemonDownMs[i] = nowMs();
@@ -179,6 +192,9 @@ final class StickTableWorkload {
     Balancer actor = balancers.get(0);
     long beganMs;
     boolean busy;
+
+    /** When the actor last received no clients before the action. */
+    long vipArrivedMs;
 
     /** When the wait for the next check began. A request that changes the entry restarts it. */
     long quietSinceMs;
@@ -259,6 +275,7 @@ final class StickTableWorkload {
       action = next;
       actor = balancer;
       beganMs = nowMs();
+      vipArrivedMs = notServingMs[balancer.index];
       quietSinceMs = beganMs;
       busy = !isClear() && random.nextBoolean();
       site.trace(number, "begins " + next + " on " + balancer + (busy ? "" : ", and stays idle"));
@@ -299,7 +316,8 @@ final class StickTableWorkload {
       if (!left.equals(found)) {
         quietSinceMs = nowMs();
       }
-      // The restore merges the committed entry into one that merely looks like the result.
+      // failover.md, "After a boot": the restore merges the old ban into an entry that looks
+      // lifted.
       boolean outdated =
           action != Action.NONE
               && (!isResult(found)
@@ -347,8 +365,13 @@ final class StickTableWorkload {
         if (actor.changedMs >= beganMs
             || (!activeActive && daemonDownMs[actor.index] >= beganMs - 1000)) {
           limit = Exemption.CHANGE_NOT_COMMITTED;
+        } else if (!activeActive
+            && notServingMs[actor.index] > vipArrivedMs
+            && nowMs() - vipArrivedMs <= VIP_POLL_MS) {
+          limit = Exemption.VIP_UNNOTICED;
         } else if (purgedMs >= beganMs - 5000
-            && cutOffMs[actor.index] >= purgedMs - FORWARDING_TIMEOUT_MS
+            && (cutOffMs[actor.index] >= purgedMs
+                || (!activeActive && noQuorumMs[actor.index] >= purgedMs - FORWARDING_TIMEOUT_MS))
             && record == null) {
           limit = Exemption.BALANCER_MISSED_PURGE;
         }
@@ -406,7 +429,9 @@ final class StickTableWorkload {
                 && !previous.server().equals(committed.server());
         // The leader deletes an entry again if the purge has overtaken its change.
         boolean racesWithPurge =
-            action == Action.PURGE && !users.isEmpty() && nowMs() - purgedMs < 1000;
+            action == Action.PURGE
+                && (busy || (!users.isEmpty() && committed.equals(settled)))
+                && nowMs() - purgedMs < 1000;
         require(
             limit != null || racesWithPurge || (isResult(committed) && !moved),
             "changed from " + previous + " to " + committed);
@@ -426,10 +451,11 @@ final class StickTableWorkload {
               limit == Exemption.PURGED_CLIENT_RETURNED
                   && done
                   && (local.equals(Data.NONE) || usedWhileCutOff);
+          boolean unnoticed = limit == Exemption.VIP_UNNOTICED && !done && balancer.equals(actor);
           require(
-              racedWithPurge,
+              racedWithPurge || unnoticed,
               "is " + local + " on " + balancer + ", but committed as " + committed);
-          site.count(Exemption.PURGED_CLIENT_RETURNED);
+          site.count(limit);
           // A failover would revive that version, so the client takes no further part.
           clients.set(clients.indexOf(this), new Client(number + CLIENTS));
           return;

@@ -41,6 +41,9 @@ public enum Exemption {
    */
   CLEAR_DISTURBED,
 
+  /** limitations.md: the VIP left a balancer before its daemon had noticed the VIP. */
+  VIP_UNNOTICED,
+
   /** guarantees.md: without a quorum, a host restores only its own replica, which can be old. */
   REPLICA_OUTDATED,
 
