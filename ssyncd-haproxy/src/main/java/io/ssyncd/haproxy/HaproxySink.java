@@ -224,6 +224,8 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       throws IOException, InterruptedException, FencedException {
     LocalTables tables = haproxy.tables();
     ProxyStart start = tables.provisionalEntries().start();
+    ChangeProposer proposer = link.proposer();
+    boolean resolvesConflicts = proposer == null || proposer.isCaughtUp();
     Set<OpaqueKey> keys = changed.drain();
     boolean full =
         keys == null
@@ -255,6 +257,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       if (config.activeActive() && order.table().isLastKnown()) {
         // This write may only have added entries, because the replica had not caught up.
         changed.restore(null);
+      } else if (!resolvesConflicts) {
+        // So may a new daemon's promotion. No catch-up follows that would start another write.
+        tables.requestFullWrite();
       }
       start.onRestored(order.table(), feed()::covers);
       return reports;

@@ -79,6 +79,16 @@ class HaproxySimulationTest {
     assertThat(result.failure()).isNull();
   }
 
+  /** In this history, a balancer that has served alone is promoted before it has caught up. */
+  @Test
+  @Tag("haproxy")
+  void earlyPromotionLeavesNoConflictUnresolved() {
+    History.Result result =
+        History.run(
+            800000645, new HaproxyProxies(/* activeActive= */ true), /* withTrace= */ false);
+    assertThat(result.failure()).isNull();
+  }
+
   /** In this history, a follower proposes a new client while the leader converts the entries. */
   @Test
   @Tag("haproxy")
