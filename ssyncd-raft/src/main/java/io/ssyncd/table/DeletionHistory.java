@@ -44,6 +44,9 @@ final class DeletionHistory {
 
   private long lastStickTimeMs = NEVER;
 
+  /** The last purge in the snapshot, until the next entry is applied. */
+  private long snapshotPurgedMs = NEVER;
+
   /** Records the deletions in an applied log entry, with the time of its proposal. */
   synchronized void onEntryApplied(Entry entry, long proposedAtMs, LongUnaryOperator toStickTime) {
     // A purge's own time is right even if the leader's clock is behind.
@@ -53,7 +56,9 @@ final class DeletionHistory {
                 .map(ClearOrPurgeWatermark::atMs)
                 .orElse(NEVER)
             : NEVER;
-    long stickTimeMs = toStickTime.applyAsLong(Math.max(proposedAtMs, purgedMs));
+    long stickTimeMs =
+        toStickTime.applyAsLong(Math.max(proposedAtMs, Math.max(purgedMs, snapshotPurgedMs)));
+    snapshotPurgedMs = NEVER;
     if (stickTimeMs + 1000 < lastStickTimeMs) {
       // The clock was set back. A deletion in the future would hide each new use of its key.
       long backMs = lastStickTimeMs - stickTimeMs;
@@ -89,8 +94,13 @@ final class DeletionHistory {
             && !clear.kind().isProxy());
   }
 
-  /** A snapshot does not name the records that the skipped entries deleted. */
-  synchronized void onSnapshotRestored() {
+  /**
+   * A snapshot does not name the records that the skipped entries deleted.
+   *
+   * @param purgedMs the snapshot's last purge or clear, which precedes all later entries
+   */
+  synchronized void onSnapshotRestored(OptionalLong purgedMs) {
+    snapshotPurgedMs = purgedMs.orElse(NEVER);
     completeSinceMs = NEVER;
   }
 

@@ -227,10 +227,16 @@ public final class SessionTable implements TableView, StateMachine {
     TableState read;
     synchronized (snapshotLock) {
       read = SnapshotReader.read(from, interner, state.services);
+      long nowMs = clusterTimeMs.getAsLong();
+      OptionalLong lastPurgeMs =
+          read.clearOrPurgeTimes.all().stream()
+              .mapToLong(ClearOrPurgeWatermark::atMs)
+              .filter(atMs -> atMs <= nowMs)
+              .max();
       lock.writeLock().lock();
       try {
         state = read;
-        deletionHistory.onSnapshotRestored();
+        deletionHistory.onSnapshotRestored(lastPurgeMs);
       } finally {
         lock.writeLock().unlock();
       }

@@ -63,6 +63,17 @@ class ClearOrPurgeWatermarkTest {
   }
 
   @Test
+  void slowLeaderClockDoesNotHideThePurgeInASnapshot() throws IOException {
+    watermark(Kind.HAPROXY, null, AT_MS);
+    SessionTable restarted = fromSnapshot();
+
+    byte[] next = EntryCodec.encode(new Entry.Open("lb1", UUID.randomUUID()));
+    assertThat(restarted.apply(index + 1, AT_MS - 60_000, next)).isEqualTo(Outcome.APPLIED);
+
+    assertThat(restarted.deletionsKnownSinceMs()).hasValue(AT_MS);
+  }
+
+  @Test
   void sessionStillInReplicatedStateDoesNotCountAsPurged() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
