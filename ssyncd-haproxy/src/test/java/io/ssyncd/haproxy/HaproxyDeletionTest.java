@@ -168,9 +168,9 @@ class HaproxyDeletionTest extends HaproxyFixture {
     standby.sync();
     long standbyReads = standby.link().fullReadCount();
     standby.haproxy.command("clear table ssyncd/shop-ipv6");
-    await(() -> !standby.link().tables().tablesWithLostEntries().isEmpty());
+    await(() -> standby.link().tables().size() == 6_006);
     assertThat(standby.link().fullReadCount()).isEqualTo(standbyReads);
-    assertThat(standby.link().tables().size()).isEqualTo(6_006);
+    assertThat(standby.link().tables().tablesWithLostEntries()).hasSize(1);
   }
 
   @Test
