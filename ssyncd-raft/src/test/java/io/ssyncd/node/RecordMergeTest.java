@@ -374,8 +374,10 @@ class RecordMergeTest {
             member -> member.readiness().readinessFor(MemberReadiness.CLUSTER).backlog() == 1);
   }
 
-  @Test
-  void repeatedDeletionSparesASessionThatWasForwardedAfterThePurge() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void repeatedDeletionSparesOnlyAForwardedSessionFromAfterThePurge(boolean usedAfterThePurge)
+      throws Exception {
     startLedByA();
     cluster.farmEndpoint("a").putRecord(session("k", 1_000));
     cluster.awaitSessionCountOnAll(1);
@@ -385,14 +387,15 @@ class RecordMergeTest {
     time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
     time.runFor(Duration.ofSeconds(2));
-    HttpSession returned = session("k", time.runtime().currentTimeMillis());
-    cluster.farmEndpoint("b").putRecord(returned);
+    HttpSession forwarded =
+        session("k", usedAfterThePurge ? time.runtime().currentTimeMillis() : 3_000);
+    cluster.farmEndpoint("b").putRecord(forwarded);
     time.runFor(Duration.ofMillis(200));
 
     cluster.log.releaseProposals("a");
     time.runFor(TestCluster.SETTLE_TIME);
 
-    assertThat(replicatedSession("c", "k")).isEqualTo(returned);
+    assertThat(replicatedSession("c", "k")).isEqualTo(usedAfterThePurge ? forwarded : null);
   }
 
   @Test

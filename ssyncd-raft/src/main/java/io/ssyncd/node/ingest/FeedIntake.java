@@ -81,7 +81,7 @@ public final class FeedIntake implements PollingIntake {
   private long bytes;
   private boolean overflowed;
   private boolean refused;
-  private boolean closed;
+  private volatile boolean closed;
 
   /**
    * @param name the source's name, for log messages
@@ -377,10 +377,9 @@ public final class FeedIntake implements PollingIntake {
             });
   }
 
-  boolean isClosed() {
-    synchronized (pending) {
-      return closed;
-    }
+  @Override
+  public boolean isClosed() {
+    return closed;
   }
 
   /**
@@ -406,13 +405,19 @@ public final class FeedIntake implements PollingIntake {
     }
   }
 
-  void drainRepeatedDeletionsInto(BatchBuilder batch) {
+  /** Returns whether any deletion was moved. */
+  boolean drainRepeatedDeletionsInto(BatchBuilder batch) {
     synchronized (pending) {
-      while (!keysToDeleteAgain.isEmpty()
-          && batch.add(new Mutation.Delete(keysToDeleteAgain.element()))) {
-        keysToDeleteAgain.remove();
-      }
+      return drainDeletions(keysToDeleteAgain, batch);
     }
+  }
+
+  static boolean drainDeletions(Queue<SessionKey> keys, BatchBuilder batch) {
+    int before = keys.size();
+    while (!keys.isEmpty() && batch.add(new Mutation.Delete(keys.element()))) {
+      keys.remove();
+    }
+    return keys.size() < before;
   }
 
   private void dropPendingChanges(Predicate<Mutation> obsolete) {

@@ -323,8 +323,19 @@ public final class IngestBatcher {
   private Set<FeedIntake> drainQueuesIntoBatch() {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
-    // These come first, so that they erase no version from after the operator's command.
-    all.forEach(intake -> intake.drainRepeatedDeletionsInto(builder));
+    // Repeated deletions get a batch of their own. Every later change is then judged against a
+    // state without the restored records, and none of those changes is erased.
+    for (FeedIntake intake : all) {
+      if (intake.drainRepeatedDeletionsInto(builder)) {
+        from.add(intake);
+      }
+    }
+    if (proposals != null) {
+      proposals.drainRepeatedDeletionsInto(builder);
+    }
+    if (builder.mutations() > 0) {
+      return from;
+    }
     FeedIntake ahead = priorityIntake;
     if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::mayPropose)) {
       from.add(ahead);

@@ -133,19 +133,16 @@ public final class ProposalQueue implements TableListener {
     return undecidedCount >= EntryCodec.MAX_MUTATIONS;
   }
 
+  void drainRepeatedDeletionsInto(BatchBuilder batch) {
+    FeedIntake.drainDeletions(keysToDeleteAgain, batch);
+  }
+
   /**
    * Decides proposals until the batch is full. A record beyond a record limit is dropped. If it is
    * an override, its request fails, so that the sender keeps the change.
    */
   void drainInto(BatchBuilder batch, RecordLimiter limits) {
     Map<SessionKey, Mutation> inBatch = new HashMap<>();
-    for (; !keysToDeleteAgain.isEmpty(); keysToDeleteAgain.remove()) {
-      Mutation delete = new Mutation.Delete(keysToDeleteAgain.element());
-      if (!batch.add(delete)) {
-        return;
-      }
-      inBatch.put(keysToDeleteAgain.element(), delete);
-    }
     for (; !requests.isEmpty(); decided.add(requests.remove())) {
       Request request = requests.element();
       for (; !request.undecided().isEmpty(); request.undecided().remove(), undecidedCount--) {

@@ -20,4 +20,10 @@ public interface PollingIntake extends Intake {
    * the source, and the one after it starts at least that much later.
    */
   long permittedPauseNanos();
+
+  /**
+   * Returns whether the queued changes were dropped, as at the end of the term. They are still
+   * committed after the source has merely been stopped. Never blocks.
+   */
+  boolean isClosed();
 }

@@ -123,7 +123,9 @@ class ProposalQueueTest {
       apply(EntryCodec.encode(command));
       commit(overtaken);
       assertThat(table.get(KEY)).isNotNull();
-      commit(buildBatch());
+      BatchBuilder repeated = new BatchBuilder();
+      run(() -> queue.drainRepeatedDeletionsInto(repeated));
+      commit(repeated.encode("lb1", 1, ++sequence));
       assertThat(table.get(KEY)).isNull();
     }
   }
