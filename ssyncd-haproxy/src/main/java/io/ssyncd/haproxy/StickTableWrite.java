@@ -349,9 +349,10 @@ final class StickTableWrite {
 
   /** Checks the queue first, because a deletion leaves it only after it was applied. */
   private boolean isDeleted(SessionRecord record) {
-    return context.preferLocal()
-        && (haproxy.isBeingDeleted(record.key())
-            || (state.appliedIndex() != recordsIndex && state.get(record.key()) == null));
+    return haproxy.isBeingDeleted(record.key())
+        || (context.preferLocal()
+            && state.appliedIndex() != recordsIndex
+            && state.get(record.key()) == null);
   }
 
   /**

@@ -418,7 +418,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       if (intake instanceof PollingIntake polling) {
         polling.setPoller(this::pollUpdates);
       }
-      switchReceiver(intake, null, 0);
+      publisher.switchTo(intake, null, 0);
       resync();
     }
   }
@@ -431,22 +431,13 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   @Override
   public void startReportingLocalChangesAsFollower(StandbyIntake intake, long sinceMs) {
     pollUpdates();
-    switchReceiver(null, intake, sinceMs);
+    publisher.switchTo(null, intake, sinceMs);
   }
 
   @Override
   public void stop() {
     pollUpdates();
-    switchReceiver(null, null, 0);
-  }
-
-  private void switchReceiver(
-      @Nullable Intake leader, @Nullable StandbyIntake standby, long sinceMs) {
-    LocalTables tables = tables();
-    if (publisher.switchTo(leader, standby, sinceMs) && tables != null) {
-      // The mirror has already dropped those entries, so no read would find that they are missing.
-      tables.requestFullWrite();
-    }
+    publisher.switchTo(null, null, 0);
   }
 
   @Override

@@ -420,6 +420,7 @@ public final class LocalTables implements MirroredTables {
   public boolean needsFullWrite() {
     return !written
         || diverged
+        || publisher.hasAbandonedDeletions()
         || lateTransfer == LateTransfer.REPAIR_DUE
         || lateTransfer == LateTransfer.REPAIRING;
   }
@@ -467,6 +468,10 @@ public final class LocalTables implements MirroredTables {
     resumingRefill = fullWriteStarted && startedEmpty;
     fullWriteStarted = true;
     fullWriteRunning = true;
+    if (publisher.clearAbandonedDeletions()) {
+      // This write may fail.
+      diverged = true;
+    }
     advance(LateTransfer.REPAIR_DUE, LateTransfer.REPAIRING);
   }
 

@@ -56,29 +56,28 @@ public final class ChangePublisher {
    */
   private final Map<OpaqueKey, Long> pendingDeletions = new HashMap<>();
 
+  /** The queue that has the {@link #pendingDeletions}. It outlives a pause of the replication. */
+  private @Nullable Intake lastLeader;
+
   public ChangePublisher(MemberRuntime runtime, HaproxyConfig config) {
     this.runtime = runtime;
     this.config = config;
   }
 
-  /**
-   * Selects the receiver of changes. At most one of the two may be non-null.
-   *
-   * @return whether the former receiver has deletions that may never be committed
-   */
-  public synchronized boolean switchTo(
+  /** Selects the receiver of changes. At most one of the two may be non-null. */
+  public synchronized void switchTo(
       @Nullable Intake newLeader, @Nullable StandbyIntake newStandby, long sinceMs) {
     flushDeferred();
-    prunePendingDeletions();
-    boolean hadPendingDeletions = !pendingDeletions.isEmpty();
     leader = newLeader;
     standby = newStandby;
     outageBeganMs = newStandby != null && sinceMs < standbySinceMs ? sinceMs : outageBeganMs;
     standbySinceMs = Math.max(standbySinceMs, sinceMs);
     readStartedAsLeader = false;
     verifiedAsLeader = false;
-    pendingDeletions.clear();
-    return hadPendingDeletions;
+    if (newLeader != null && !newLeader.equals(lastLeader)) {
+      pendingDeletions.clear();
+      lastLeader = newLeader;
+    }
   }
 
   public boolean isIngesting() {
@@ -245,12 +244,37 @@ public final class ChangePublisher {
 
   /** Returns whether a write must skip the record, because this leader is deleting it. */
   public synchronized boolean isBeingDeleted(SessionKey key) {
-    return !pendingDeletions.isEmpty() && pendingDeletions.containsKey(key);
+    Long usedMs = pendingDeletions.isEmpty() ? null : pendingDeletions.get(key);
+    if (usedMs == null) {
+      return false;
+    }
+    // A forwarded version may have replaced the record.
+    SessionRecord record = lastLeader == null ? null : lastLeader.table().get(key);
+    return record == null || record.usedMs() == usedMs;
+  }
+
+  /**
+   * Returns whether the term has ended before all deletions were committed. Only a full write
+   * restores those entries, because the mirror has dropped them and no read would miss them.
+   */
+  public synchronized boolean hasAbandonedDeletions() {
+    return !pendingDeletions.isEmpty()
+        && leader == null
+        && (!(lastLeader instanceof PollingIntake queue) || queue.isClosed());
+  }
+
+  /** Forgets the abandoned deletions, and returns whether there were any. */
+  public synchronized boolean clearAbandonedDeletions() {
+    boolean abandoned = hasAbandonedDeletions();
+    if (abandoned) {
+      pendingDeletions.clear();
+    }
+    return abandoned;
   }
 
   /** Forgets the pending deletions that were applied or overtaken. */
   public synchronized void prunePendingDeletions() {
-    TableView state = state();
+    TableView state = lastLeader == null ? null : lastLeader.table();
     pendingDeletions
         .entrySet()
         .removeIf(

@@ -9,7 +9,6 @@ import io.ssyncd.haproxy.model.HaproxyProxies.Data;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.node.Endpoint;
-import io.ssyncd.node.Intake;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.Warning;
@@ -271,6 +270,11 @@ class SimulatedEndpointTest {
               }
 
               @Override
+              public boolean isClosed() {
+                return false;
+              }
+
+              @Override
               public boolean offer(Mutation mutation) {
                 return site.cluster.offer(mutation);
               }
@@ -426,38 +430,54 @@ class SimulatedEndpointTest {
   }
 
   @Test
-  void deposedLeaderRestoresAnEntryWhoseDeletionWasNotCommitted() throws Exception {
+  void restoresAClearedEntryOnlyOnceItsDeletionCannotBeCommitted() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
     SortedMap<String, String> servers = leader.populate(2);
-    List<Mutation> uncommitted = new ArrayList<>();
-    leader
-        .link()
-        .start(
-            new Intake() {
-              @Override
-              public boolean offer(Mutation mutation) {
-                return uncommitted.add(mutation);
-              }
-
-              @Override
-              public TableView table() {
-                return site.cluster.table();
-              }
-
-              @Override
-              public void replaced() {}
-            });
+    QueueWithoutCommits queue = new QueueWithoutCommits();
+    leader.link().start(queue);
     site.simulator.runFor(Duration.ofSeconds(5));
     leader.haproxy.command("clear table shop key client0");
-    site.await(() -> !uncommitted.isEmpty());
+    site.await(() -> !queue.changes.isEmpty());
 
     leader.link().stop();
-    leader
-        .endpoint
-        .sink()
-        .write(WriteOrder.ofPromotion(site.cluster.table(), WriteOrder.Fence.NONE));
+    site.simulator.runFor(Duration.ofSeconds(5));
+    leader.sync();
+    assertThat(leader.haproxy.assignments()).as("while paused").containsOnlyKeys("client1");
 
-    assertThat(leader.haproxy.assignments()).isEqualTo(servers);
+    queue.closed = true;
+    leader.sync();
+    assertThat(leader.haproxy.assignments()).as("after the term").isEqualTo(servers);
+  }
+
+  private final class QueueWithoutCommits implements PollingIntake {
+    final List<Mutation> changes = new ArrayList<>();
+    boolean closed;
+
+    @Override
+    public boolean offer(Mutation mutation) {
+      return changes.add(mutation);
+    }
+
+    @Override
+    public TableView table() {
+      return site.cluster.table();
+    }
+
+    @Override
+    public void replaced() {}
+
+    @Override
+    public void setPoller(BooleanSupplier poller) {}
+
+    @Override
+    public long permittedPauseNanos() {
+      return 0;
+    }
+
+    @Override
+    public boolean isClosed() {
+      return closed;
+    }
   }
 
   @Test
