@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * value. Only the admin socket shows that a server is down. The host's boot counts as the start if
  * the daemon starts more than 5 s after HAProxy without that socket, or after a reload. In a
  * container, that is the boot of the container's host. A daemon that was paused for the first 5 s
- * of a new process needs that socket too.
+ * of a new process misses its start in the same cases.
  */
 public final class ProvisionalEntries {
   /**
