@@ -13,8 +13,11 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableListener;
 import java.net.InetAddress;
@@ -27,12 +30,14 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongFunction;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -375,27 +380,38 @@ class RecordMergeTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void repeatedDeletionSparesOnlyAForwardedSessionFromAfterThePurge(boolean usedAfterThePurge)
-      throws Exception {
-    startLedByA();
-    cluster.farmEndpoint("a").putRecord(session("k", 1_000));
-    cluster.awaitSessionCountOnAll(1);
+  @CsvSource({"HTTP, false", "HTTP, true", "HAPROXY, false", "HAPROXY, true"})
+  void repeatedDeletionSparesOnlyAForwardedRecordFromAfterThePurge(
+      Kind kind, boolean usedAfterThePurge) throws Exception {
+    Feed feed = kind == Kind.HTTP ? F1 : new Feed(kind, Feed.ALL_TABLES);
+    cluster.feeds = List.of(feed);
+    cluster.order = List.of(kind);
+    cluster.hosts.values().forEach(host -> host.prepare(feed).supportsStandby = true);
+    OpaqueKey client = new OpaqueKey(new Scope(Kind.HAPROXY, "shop"), Bytes.utf8("k"));
+    LongFunction<SessionRecord> usedAt =
+        ms -> kind == Kind.HTTP ? session("k", ms) : new OpaqueRecord(client, ms, Bytes.EMPTY);
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    time.awaitThat(() -> cluster.endpoint("b", feed).standby != null);
     time.runFor(TestCluster.SETTLE_TIME);
+    long firstMs = time.runtime().currentTimeMillis();
+    cluster.endpoint("a", feed).putRecord(usedAt.apply(firstMs));
+    time.runFor(Duration.ofSeconds(10));
     cluster.log.holdProposals("a");
-    cluster.farmEndpoint("a").putRecord(session("k", 2_000));
+    cluster.endpoint("a", feed).putRecord(usedAt.apply(firstMs + 1_000));
     time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
     time.runFor(Duration.ofSeconds(2));
-    HttpSession forwarded =
-        session("k", usedAfterThePurge ? time.runtime().currentTimeMillis() : 3_000);
-    cluster.farmEndpoint("b").putRecord(forwarded);
+    SessionRecord forwarded =
+        usedAt.apply(usedAfterThePurge ? time.runtime().currentTimeMillis() : firstMs + 2_000);
+    cluster.endpoint("b", feed).putRecord(forwarded);
     time.runFor(Duration.ofMillis(200));
 
     cluster.log.releaseProposals("a");
     time.runFor(TestCluster.SETTLE_TIME);
 
-    assertThat(replicatedSession("c", "k")).isEqualTo(usedAfterThePurge ? forwarded : null);
+    assertThat(cluster.node("c").table().get(forwarded.key()))
+        .isEqualTo(usedAfterThePurge ? forwarded : null);
   }
 
   @Test

@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
+import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -405,19 +406,11 @@ public final class FeedIntake implements PollingIntake {
     }
   }
 
-  /** Returns whether any deletion was moved. */
-  boolean drainRepeatedDeletionsInto(BatchBuilder batch) {
+  void drainKeysToDeleteAgain(Set<SessionKey> into) {
     synchronized (pending) {
-      return drainDeletions(keysToDeleteAgain, batch);
+      into.addAll(keysToDeleteAgain);
+      keysToDeleteAgain.clear();
     }
-  }
-
-  static boolean drainDeletions(Queue<SessionKey> keys, BatchBuilder batch) {
-    int before = keys.size();
-    while (!keys.isEmpty() && batch.add(new Mutation.Delete(keys.element()))) {
-      keys.remove();
-    }
-    return keys.size() < before;
   }
 
   private void dropPendingChanges(Predicate<Mutation> obsolete) {

@@ -6,6 +6,7 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import java.util.List;
 import java.util.Optional;
@@ -64,9 +65,15 @@ public final class ForwardedRecordMerger {
    */
   private boolean shouldMerge(SessionRecord record) {
     SessionRecord held = findReplicatedVersion(record);
-    return held == null
-        ? !localTimeTable.isStaleCopyOfDeletedRecord(record)
-        : record.usedMs() > held.usedMs();
+    if (held != null && !ingest.isDeletedAgainInBatch(held.key())) {
+      return record.usedMs() > held.usedMs();
+    }
+    return !Staleness.judge(
+            Staleness.Use.at(record.usedMs()),
+            /* replicated= */ false,
+            localTimeTable.droppedAtMs(record.key()).orElse(Staleness.NEVER),
+            localTimeTable.clearedOrPurgedAtMs(record.key().scope()).orElse(Staleness.NEVER))
+        .isLeftover();
   }
 
   private @Nullable SessionRecord findReplicatedVersion(SessionRecord record) {

@@ -15,10 +15,12 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -70,6 +72,10 @@ public final class IngestBatcher {
   private volatile boolean ended;
 
   private @Nullable InFlightBatch currentBatch;
+
+  /** The records that the current batch deletes again, because a command overtook the last one. */
+  private final Set<SessionKey> deletedAgain = new LinkedHashSet<>();
+
   private final ProposalQueue.Term proposalTerm =
       new ProposalQueue.Term(
           this::isSupportedByAllMembers, this::proposeNextBatch, this::onRecordsDeleted);
@@ -323,25 +329,22 @@ public final class IngestBatcher {
   private Set<FeedIntake> drainQueuesIntoBatch() {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
-    // Repeated deletions get a batch of their own. Every later change is then judged against a
-    // state without the restored records, and none of those changes is erased.
-    for (FeedIntake intake : all) {
-      if (intake.drainRepeatedDeletionsInto(builder)) {
-        from.add(intake);
-      }
-    }
+    // Repeated deletions come first, so that they erase no version from after the command. They
+    // always fit, because they replace larger changes of one batch.
+    deletedAgain.clear();
+    all.forEach(intake -> intake.drainKeysToDeleteAgain(deletedAgain));
     if (proposals != null) {
-      proposals.drainRepeatedDeletionsInto(builder);
+      proposals.drainKeysToDeleteAgain(deletedAgain);
     }
-    if (builder.mutations() > 0) {
-      return from;
+    for (SessionKey key : deletedAgain) {
+      boolean unused = builder.add(new Mutation.Delete(key));
     }
     FeedIntake ahead = priorityIntake;
     if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::mayPropose)) {
       from.add(ahead);
     }
     if (proposals != null) {
-      proposals.drainInto(builder, limits);
+      proposals.drainInto(builder, limits, deletedAgain);
     }
     for (int i = 0; i < all.size(); i++) {
       FeedIntake intake = all.get((roundRobinOffset + i) % all.size());
@@ -353,10 +356,18 @@ public final class IngestBatcher {
     return from;
   }
 
-  /** Tells a record filter whether a proposed or forwarded version is in the batch already. */
+  /** Tells a record filter that the replicated record only returned after a purge or a clear. */
+  boolean isDeletedAgainInBatch(SessionKey key) {
+    return deletedAgain.contains(key);
+  }
+
+  /**
+   * Tells a record filter whether the batch already has another version, or a repeated deletion.
+   */
   public boolean isReplacedInBatch(SessionKey key) {
     FeedIntake ahead = priorityIntake;
-    return (proposals != null && proposals.isInFlight(key))
+    return isDeletedAgainInBatch(key)
+        || (proposals != null && proposals.isInFlight(key))
         || (ahead != null && ahead.isInFlight(key));
   }
 

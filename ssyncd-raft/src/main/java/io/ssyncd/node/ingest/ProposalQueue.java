@@ -133,16 +133,20 @@ public final class ProposalQueue implements TableListener {
     return undecidedCount >= EntryCodec.MAX_MUTATIONS;
   }
 
-  void drainRepeatedDeletionsInto(BatchBuilder batch) {
-    FeedIntake.drainDeletions(keysToDeleteAgain, batch);
+  void drainKeysToDeleteAgain(Set<SessionKey> into) {
+    into.addAll(keysToDeleteAgain);
+    keysToDeleteAgain.clear();
   }
 
   /**
    * Decides proposals until the batch is full. A record beyond a record limit is dropped. If it is
    * an override, its request fails, so that the sender keeps the change.
+   *
+   * @param deleted the keys that the batch already deletes
    */
-  void drainInto(BatchBuilder batch, RecordLimiter limits) {
+  void drainInto(BatchBuilder batch, RecordLimiter limits, Set<SessionKey> deleted) {
     Map<SessionKey, Mutation> inBatch = new HashMap<>();
+    deleted.forEach(key -> inBatch.put(key, new Mutation.Delete(key)));
     for (; !requests.isEmpty(); decided.add(requests.remove())) {
       Request request = requests.element();
       for (; !request.undecided().isEmpty(); request.undecided().remove(), undecidedCount--) {

@@ -14,11 +14,14 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.SessionTable;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -67,9 +70,13 @@ class ProposalQueueTest {
   }
 
   private byte[] buildBatch() {
+    return buildBatch(Set.of());
+  }
+
+  private byte[] buildBatch(Set<SessionKey> deletedAgain) {
     BatchBuilder batch = new BatchBuilder();
     RecordLimiter limits = new RecordLimiter(NodeConfig.Limits.of(Map.of()), Long.MAX_VALUE, table);
-    run(() -> queue.drainInto(batch, limits));
+    run(() -> queue.drainInto(batch, limits, deletedAgain));
     return batch.encode("lb1", 1, ++sequence);
   }
 
@@ -92,7 +99,7 @@ class ProposalQueueTest {
         new RecordLimiter(NodeConfig.Limits.of(Map.of(file.kind(), 1)), Long.MAX_VALUE, table);
     limits.resetForNewBatch();
     BatchBuilder batch = new BatchBuilder();
-    run(() -> queue.drainInto(batch, limits));
+    run(() -> queue.drainInto(batch, limits, Set.of()));
     commit(batch.encode("lb1", 1, 1));
     assertThat(request).isCompletedWithValue(false);
     assertThat(table.count(file.kind())).isEqualTo(1);
@@ -123,10 +130,13 @@ class ProposalQueueTest {
       apply(EntryCodec.encode(command));
       commit(overtaken);
       assertThat(table.get(KEY)).isNotNull();
-      BatchBuilder repeated = new BatchBuilder();
-      run(() -> queue.drainRepeatedDeletionsInto(repeated));
-      commit(repeated.encode("lb1", 1, ++sequence));
-      assertThat(table.get(KEY)).isNull();
+      Set<SessionKey> deletedAgain = new HashSet<>();
+      run(() -> queue.drainKeysToDeleteAgain(deletedAgain));
+      assertThat(deletedAgain).containsExactly(KEY);
+
+      unused = submit(1);
+      commit(buildBatch(deletedAgain));
+      assertThat(table.get(KEY).usedMs()).as("a version that ignores the restored one").isOne();
     }
   }
 
