@@ -347,10 +347,13 @@ final class StickTableWrite {
         && local.wasUsedAtUnknownTime();
   }
 
-  /** Checks the queue first, because a deletion leaves it only after it was applied. */
+  /**
+   * Checks the queue first, because a deletion leaves it only after it was applied. An idle standby
+   * saves the second lookup, because its next write erases the entry.
+   */
   private boolean isDeleted(SessionRecord record) {
     return haproxy.isBeingDeleted(record.key())
-        || (context.preferLocal()
+        || (!context.order().targetsIdleStandby()
             && state.appliedIndex() != recordsIndex
             && state.get(record.key()) == null);
   }

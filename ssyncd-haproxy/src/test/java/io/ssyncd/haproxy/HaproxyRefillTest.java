@@ -91,6 +91,25 @@ class HaproxyRefillTest extends HaproxyFixture {
   }
 
   @Test
+  void writeToALiveProxySkipsARecordThatIsDeletedMeanwhile() throws Exception {
+    Balancer balancer = startAndCommitEntries("1m");
+    String newest = "k" + (ENTRIES - 1);
+    WriteOrder.Fence deletesTheNewest =
+        () -> {
+          if (balancer.link().tables().size() > 0 && cluster.table().get(key(newest)) != null) {
+            cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(key(newest)));
+          }
+          return true;
+        };
+
+    balancer.write(
+        WriteOrder.ofStandbySyncToLiveProxy(cluster.table(), Set.of(), deletesTheNewest));
+
+    assertThat(show(balancer, "k" + (ENTRIES - 2))).contains("server_key=");
+    assertThat(show(balancer, newest)).doesNotContain("server_key=");
+  }
+
+  @Test
   void smallTableGetsTheNewestEntries() throws Exception {
     Balancer standby = startAndCommitEntries("20000");
 
