@@ -4,6 +4,7 @@ import io.ssyncd.haproxy.active.ClearedEntries;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -38,7 +39,8 @@ final class LossLog {
 
   private record Subject(Scope table, Outcome outcome) {}
 
-  private final Map<Subject, Long> counts = new HashMap<>();
+  // An enum's hash code differs between JVMs, but a simulation's seed must repeat the log's order.
+  private final Map<Subject, Long> counts = new LinkedHashMap<>();
   private final Map<Subject, Long> loggedMs = new HashMap<>();
 
   synchronized void count(OpaqueKey key, Outcome outcome) {
