@@ -184,15 +184,31 @@ public final class DaemonProcess implements AutoCloseable {
     return readLogFile(log);
   }
 
-  /** Returns the last lines of the daemon's log, preceded by the file name. */
+  /**
+   * Returns the file name and the last lines of the daemon's log. Up to as many earlier warnings
+   * and errors precede these lines, because the cause of a failure is often older than the tail.
+   */
   public String readLogTail(int lineCount) {
     return readLogTail(log, lineCount);
   }
 
   static String readLogTail(Path log, int lineCount) {
     List<String> all = readLogFile(log).lines().toList();
-    List<String> last = all.subList(Math.max(0, all.size() - lineCount), all.size());
-    return "\n--- " + log + "\n" + String.join("\n", last) + "\n";
+    List<String> tail = lastLines(all, lineCount);
+    List<String> earlierProblems =
+        all.subList(0, all.size() - tail.size()).stream()
+            .filter(line -> line.contains(" WARN ") || line.contains(" ERROR "))
+            .toList();
+    List<String> shown = new ArrayList<>(lastLines(earlierProblems, lineCount));
+    if (!shown.isEmpty()) {
+      shown.add("...");
+    }
+    shown.addAll(tail);
+    return "\n--- " + log + "\n" + String.join("\n", shown) + "\n";
+  }
+
+  private static List<String> lastLines(List<String> lines, int count) {
+    return lines.subList(Math.max(0, lines.size() - count), lines.size());
   }
 
   private static String readLogFile(Path log) {
