@@ -118,7 +118,7 @@ final class DatasetReplicaUpdater {
           }
           heldGeneration =
               heldGeneration == null || offered.get().hasIncrementalBase(heldGeneration)
-                  ? pullSnapshot(offered.get(), catalogue)
+                  ? pullSnapshot(offered.get(), heldGeneration, catalogue)
                   : pullFromStandbyOrLeader(leader, offered.get(), heldGeneration, catalogue);
           leader.reportNewestLocalGeneration(heldGeneration);
         }
@@ -177,9 +177,7 @@ final class DatasetReplicaUpdater {
           // records it in the Raft log, so that no member prunes it during the transfer.
           leaderOffer = leader.requestNewerSnapshot(held, offer.generation()).orElse(leaderOffer);
           if (leaderOffer.generation().snapshot().equals(offer.generation().snapshot())) {
-            Generation pulled = local.pullAndVerifySnapshot(offer, catalogue);
-            fallback.resetFailures();
-            return pulled;
+            return local.pullAndVerifySnapshot(offer, catalogue);
           }
         }
       } catch (IOException e) {
@@ -199,13 +197,16 @@ final class DatasetReplicaUpdater {
         local.disk.recoverInterruptedOperations(catalogue.epoch());
       }
     }
-    return pullSnapshot(leaderOffer, catalogue);
+    return pullSnapshot(leaderOffer, held, catalogue);
   }
 
-  private Generation pullSnapshot(OfferedGeneration offered, DatasetCatalogue catalogue)
+  private Generation pullSnapshot(
+      OfferedGeneration offered, @Nullable Generation held, DatasetCatalogue catalogue)
       throws IOException {
     try {
       fallback.pullIncrementalOrFullCopy(
+          new FullTransferFallback.StartingPoint(
+              catalogue.epoch(), held == null ? null : held.name()),
           offered.offer(),
           offer ->
               local.pullAndVerifySnapshot(

@@ -1,10 +1,12 @@
 package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -24,6 +26,16 @@ final class FullTransferFallback {
 
   private final String set;
   private int failures;
+  private @Nullable StartingPoint failedFrom;
+
+  /**
+   * The state from which a transfer starts. Failures count only while it stays the same, because
+   * they say nothing about another leader, or about a replica that was updated in another way.
+   *
+   * @param epoch the Raft log index at which the sender's leadership began
+   * @param held the replica's newest snapshot, or null if there is no replica
+   */
+  record StartingPoint(long epoch, @Nullable GenerationName held) {}
 
   /** Transfers the offered snapshot to the local disk. */
   interface SnapshotTransfer {
@@ -34,8 +46,12 @@ final class FullTransferFallback {
     this.set = set;
   }
 
-  void pullIncrementalOrFullCopy(SnapshotOffer offer, SnapshotTransfer transfer)
+  void pullIncrementalOrFullCopy(StartingPoint from, SnapshotOffer offer, SnapshotTransfer transfer)
       throws IOException {
+    if (!from.equals(failedFrom)) {
+      failedFrom = from;
+      failures = 0;
+    }
     boolean full = failures >= MAX_FAILURES;
     if (full) {
       log.warn(
@@ -59,11 +75,6 @@ final class FullTransferFallback {
       }
       throw e;
     }
-  }
-
-  /** Records a successful transfer that did not go through this class. */
-  void resetFailures() {
-    failures = 0;
   }
 
   private static SnapshotOffer toFullTransferOffer(SnapshotOffer offer) {

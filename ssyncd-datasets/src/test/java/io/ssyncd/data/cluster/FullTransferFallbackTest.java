@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.data.DatasetException.FailureReason;
+import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.SnapshotOffer;
+import io.ssyncd.data.cluster.FullTransferFallback.StartingPoint;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
@@ -27,6 +29,7 @@ class FullTransferFallbackTest {
 
   private final FullTransferFallback fallback = new FullTransferFallback("www");
   private final List<String> attempts = new ArrayList<>();
+  private StartingPoint from = new StartingPoint(7, new GenerationName(7, 1));
 
   private void recordAttempt(SnapshotOffer offer) {
     attempts.add(
@@ -40,6 +43,7 @@ class FullTransferFallbackTest {
       assertThatThrownBy(
               () ->
                   fallback.pullIncrementalOrFullCopy(
+                      from,
                       OFFER,
                       offer -> {
                         recordAttempt(offer);
@@ -57,11 +61,33 @@ class FullTransferFallbackTest {
   }
 
   @Test
+  void forgetsFailuresWhenTheReplicaWasUpdatedInAnotherWay() throws IOException {
+    pullWithFailure(2, new DatasetException(FailureReason.FAILED, "Input/output error"));
+
+    fallback.pullIncrementalOrFullCopy(
+        new StartingPoint(7, new GenerationName(7, 2)), OFFER, this::recordAttempt);
+
+    assertThat(attempts).containsExactly("incremental", "incremental", "incremental");
+  }
+
+  @Test
+  void countsFailuresAgainUnderANewLeader() {
+    DatasetException failure = new DatasetException(FailureReason.FAILED, "Input/output error");
+    pullWithFailure(2, failure);
+
+    from = new StartingPoint(9, from.held());
+    pullWithFailure(3, failure);
+
+    assertThat(attempts)
+        .containsExactly("incremental", "incremental", "incremental", "incremental", "full");
+  }
+
+  @Test
   void transientFailuresDoNotTriggerFullCopy() throws IOException {
     pullWithFailure(3, new IOException("Connection reset"));
     pullWithFailure(3, new DatasetException(FailureReason.FULL, "No space left on device"));
     pullWithFailure(1, new DatasetException(FailureReason.FAILED, "once"));
-    fallback.pullIncrementalOrFullCopy(OFFER, this::recordAttempt);
+    fallback.pullIncrementalOrFullCopy(from, OFFER, this::recordAttempt);
     pullWithFailure(2, new DatasetException(FailureReason.FAILED, "twice"));
 
     assertThat(attempts).containsOnly("incremental");
