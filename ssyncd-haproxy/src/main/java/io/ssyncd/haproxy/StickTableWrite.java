@@ -349,7 +349,7 @@ final class StickTableWrite {
 
   /**
    * Checks the queue first, because a deletion leaves it only after it was applied. An idle standby
-   * saves the second lookup, because its next write erases the entry.
+   * skips the second lookup, because its next write erases the entry.
    */
   private boolean isDeleted(SessionRecord record) {
     return haproxy.isBeingDeleted(record.key())

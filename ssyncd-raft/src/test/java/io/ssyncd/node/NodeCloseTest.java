@@ -90,6 +90,25 @@ class NodeCloseTest {
   }
 
   @Test
+  void closeWaitsUntilARecordThatReturnedAfterAPurgeIsDeletedAgain() throws Exception {
+    cluster.startAll();
+    cluster.electAndAwaitIngest("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 1_000));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.log.holdProposals("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 2_000));
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
+    assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
+    cluster.log.loseProposals("a", 3);
+    cluster.log.releaseProposals("a");
+
+    cluster.stop("a");
+
+    time.runFor(TestCluster.SETTLE_TIME);
+    assertThat(cluster.node("b").table().get(session("k", 0).key())).isNull();
+  }
+
+  @Test
   void closeCompletesWithoutQuorum() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");

@@ -147,6 +147,27 @@ class RecordMergeTest {
   }
 
   @Test
+  void recordThatReturnedAfterAPurgeCorrectsNoProvisionalRecord() throws Exception {
+    startLedByA();
+    ScriptedEndpoint proxy = cluster.farmEndpoint("a");
+    proxy.putRecord(onBackend("k", 0, 1_000));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.log.holdProposals("a");
+    proxy.putRecord(onBackend("k", 0, 2_000));
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
+    assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
+    time.runFor(Duration.ofMillis(200));
+    HttpSession created = onBackend("k", 1, time.runtime().currentTimeMillis());
+    proxy.correction = local -> Optional.of(onBackend("k", 0, local.usedMs()));
+    proxy.putRecord(created);
+
+    cluster.log.releaseProposals("a");
+    time.runFor(TestCluster.SETTLE_TIME);
+
+    assertThat(replicatedSession("c", "k")).isEqualTo(created);
+  }
+
+  @Test
   void followerRetriesSessionThatLeaderRejectedAtRecordLimit() throws Exception {
     cluster.limits = new NodeConfig.Limits(1, 1);
     start();

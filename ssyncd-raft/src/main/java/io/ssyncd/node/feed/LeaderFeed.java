@@ -20,6 +20,7 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -217,7 +218,11 @@ public final class LeaderFeed {
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = runtime.nanoTime();
-      intake.setRecordFilter(record -> local.correctIfProvisional(record, intake.table()));
+      intake.setRecordFilter(
+          record ->
+              ingest.isDeletedAgainInBatch(record.key())
+                  ? Optional.of(record)
+                  : local.correctIfProvisional(record, intake.table()));
       if (!local.isActiveActive()) {
         // Otherwise StandbySyncScheduler serves the requests, whatever this member's role is.
         local.setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));

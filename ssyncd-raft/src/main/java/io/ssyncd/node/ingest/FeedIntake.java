@@ -406,10 +406,13 @@ public final class FeedIntake implements PollingIntake {
     }
   }
 
-  void drainKeysToDeleteAgain(Set<SessionKey> into) {
+  /** Returns whether there was any key, even one that {@code into} already had. */
+  boolean drainKeysToDeleteAgain(Set<SessionKey> into) {
     synchronized (pending) {
+      boolean any = !keysToDeleteAgain.isEmpty();
       into.addAll(keysToDeleteAgain);
       keysToDeleteAgain.clear();
+      return any;
     }
   }
 

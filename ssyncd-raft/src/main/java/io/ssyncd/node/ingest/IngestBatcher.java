@@ -73,7 +73,7 @@ public final class IngestBatcher {
 
   private @Nullable InFlightBatch currentBatch;
 
-  /** The records that the current batch deletes again, because a command overtook the last one. */
+  /** The keys that the current batch deletes again, because a command overtook the batch before. */
   private final Set<SessionKey> deletedAgain = new LinkedHashSet<>();
 
   private final ProposalQueue.Term proposalTerm =
@@ -330,9 +330,13 @@ public final class IngestBatcher {
     List<FeedIntake> all = new ArrayList<>(intakes);
     Set<FeedIntake> from = new HashSet<>();
     // Repeated deletions come first, so that they erase no version from after the command. They
-    // always fit, because they replace larger changes of one batch.
+    // always fit, because each replaces a change of the previous batch that was at least as large.
     deletedAgain.clear();
-    all.forEach(intake -> intake.drainKeysToDeleteAgain(deletedAgain));
+    for (FeedIntake intake : all) {
+      if (intake.drainKeysToDeleteAgain(deletedAgain)) {
+        from.add(intake);
+      }
+    }
     if (proposals != null) {
       proposals.drainKeysToDeleteAgain(deletedAgain);
     }
@@ -356,13 +360,17 @@ public final class IngestBatcher {
     return from;
   }
 
-  /** Tells a record filter that the replicated record only returned after a purge or a clear. */
-  boolean isDeletedAgainInBatch(SessionKey key) {
+  /**
+   * Returns whether the batch deletes a record that came back after a purge or a clear. A record
+   * filter must then ignore the replicated record. Call only from a record filter.
+   */
+  public boolean isDeletedAgainInBatch(SessionKey key) {
     return deletedAgain.contains(key);
   }
 
   /**
-   * Tells a record filter whether the batch already has another version, or a repeated deletion.
+   * Returns whether the batch already has another version of the record, or a repeated deletion.
+   * Call only from a record filter.
    */
   public boolean isReplacedInBatch(SessionKey key) {
     FeedIntake ahead = priorityIntake;
