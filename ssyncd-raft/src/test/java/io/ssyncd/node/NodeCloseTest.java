@@ -13,6 +13,7 @@ import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterEach;
@@ -20,6 +21,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class NodeCloseTest {
   @RegisterExtension final VirtualTime time = new VirtualTime();
@@ -89,8 +92,10 @@ class NodeCloseTest {
     cluster.awaitSessionCountOnAll(100);
   }
 
-  @Test
-  void closeWaitsUntilARecordThatReturnedAfterAPurgeIsDeletedAgain() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void closeWaitsUntilARecordThatReturnedAfterAPurgeIsDeletedAgain(boolean farmIsRemoved)
+      throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").putRecord(session("k", 1_000));
@@ -99,6 +104,12 @@ class NodeCloseTest {
     cluster.farmEndpoint("a").putRecord(session("k", 2_000));
     time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
+    if (farmIsRemoved) {
+      SyncNode leader = cluster.node("a");
+      cluster.feeds = List.of();
+      leader.exchange(cluster.config("a"), leader.kinds(), feed -> false);
+      time.awaitThat(() -> leader.status().feeds().isEmpty());
+    }
     cluster.log.loseProposals("a", 3);
     cluster.log.releaseProposals("a");
 

@@ -10,6 +10,8 @@ import io.ssyncd.session.Kind;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests configuration changes that are applied to a running member. */
 class NodeReconfigurationTest extends PromotionFixture {
@@ -39,6 +41,34 @@ class NodeReconfigurationTest extends PromotionFixture {
             cluster.node("a").status().feeds().stream()
                 .noneMatch(status -> status.feed().equals(F1)));
     assertThat(cluster.hosts.get("a").count(F2)).as("the other one is left alone").isEqualTo(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void changeOfAClosedFarmDoesNotUndoAPurge(boolean purgePrecedesReload) throws Exception {
+    startWithSessionsOnLeaderA(0);
+    cluster.farmEndpoint("a").putRecord(session("k", 1_000));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.log.holdProposals("a");
+    cluster.farmEndpoint("a").putRecord(session("k", 2_000));
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
+    Runnable reload =
+        () -> {
+          reloadConfig("a", true);
+          time.awaitThat(() -> cluster.hosts.get("a").count(F1) == 2);
+        };
+
+    if (!purgePrecedesReload) {
+      reload.run();
+    }
+    assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
+    if (purgePrecedesReload) {
+      reload.run();
+    }
+    cluster.log.releaseProposals("a");
+    time.runFor(TestCluster.SETTLE_TIME);
+
+    assertThat(cluster.node("b").table().get(session("k", 0).key())).isNull();
   }
 
   @Test

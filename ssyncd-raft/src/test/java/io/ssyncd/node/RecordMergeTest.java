@@ -135,7 +135,8 @@ class RecordMergeTest {
     ScriptedEndpoint proxy = cluster.farmEndpoint(member);
     HttpSession dropped = onBackend("dropped", 1, 5);
     HttpSession corrected = onBackend("corrected", 0, 5);
-    proxy.correction = local -> local.equals(dropped) ? Optional.empty() : Optional.of(corrected);
+    proxy.correction =
+        (local, table) -> local.equals(dropped) ? Optional.empty() : Optional.of(corrected);
 
     proxy.putRecord(dropped);
     proxy.putRecord(onBackend("corrected", 1, 5));
@@ -146,8 +147,10 @@ class RecordMergeTest {
     assertThat(replicatedSession("c", "dropped")).isNull();
   }
 
-  @Test
-  void recordThatReturnedAfterAPurgeCorrectsNoProvisionalRecord() throws Exception {
+  /** The corrections of xt_recent and Pound also read records with other keys. */
+  @ParameterizedTest
+  @ValueSource(strings = {"k", "other"})
+  void recordThatReturnedAfterAPurgeCorrectsNoProvisionalRecord(String key) throws Exception {
     startLedByA();
     ScriptedEndpoint proxy = cluster.farmEndpoint("a");
     proxy.putRecord(onBackend("k", 0, 1_000));
@@ -157,14 +160,19 @@ class RecordMergeTest {
     time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
     assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
     time.runFor(Duration.ofMillis(200));
-    HttpSession created = onBackend("k", 1, time.runtime().currentTimeMillis());
-    proxy.correction = local -> Optional.of(onBackend("k", 0, local.usedMs()));
+    HttpSession created = onBackend(key, 1, time.runtime().currentTimeMillis());
+    proxy.correction =
+        (local, table) ->
+            Optional.of(
+                table.get(session("k", 0).key()) == null
+                    ? local
+                    : onBackend(key, 0, local.usedMs()));
     proxy.putRecord(created);
 
     cluster.log.releaseProposals("a");
     time.runFor(TestCluster.SETTLE_TIME);
 
-    assertThat(replicatedSession("c", "k")).isEqualTo(created);
+    assertThat(replicatedSession("c", key)).isEqualTo(created);
   }
 
   @Test
@@ -433,6 +441,26 @@ class RecordMergeTest {
 
     assertThat(cluster.node("c").table().get(forwarded.key()))
         .isEqualTo(usedAfterThePurge ? forwarded : null);
+  }
+
+  @Test
+  void stoppingLeaderDeletesAForwardedRecordThatReturnedAfterAPurge() throws Exception {
+    startLedByA();
+    cluster.farmEndpoint("a").putRecord(session("k", 1_000));
+    cluster.awaitSessionCountOnAll(1);
+    cluster.log.holdProposals("a");
+    cluster.farmEndpoint("b").putRecord(session("k", 2_000));
+    time.awaitThat(() -> cluster.log.heldProposalCount("a") == 1);
+    assertThat(cluster.node("b").purge(record -> true, /* dryRun= */ false)).isNotNull();
+    // The next leader would otherwise replicate the copies that the scripted proxies keep.
+    cluster.nodes.keySet().forEach(name -> cluster.farmEndpoint(name).localRecords.clear());
+    cluster.log.loseProposals("a", 3);
+    cluster.log.releaseProposals("a");
+
+    cluster.stop("a");
+
+    time.runFor(TestCluster.SETTLE_TIME);
+    assertThat(replicatedSession("b", "k")).isNull();
   }
 
   @Test

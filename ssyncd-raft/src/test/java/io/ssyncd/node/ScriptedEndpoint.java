@@ -29,7 +29,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Function;
+import java.util.function.BiFunction;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -65,7 +65,8 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlock
 
   volatile Runnable onBackendConflict = () -> {};
 
-  volatile Function<SessionRecord, Optional<SessionRecord>> correction = Optional::of;
+  volatile BiFunction<SessionRecord, TableView, Optional<SessionRecord>> correction =
+      (local, table) -> Optional.of(local);
 
   volatile @Nullable StandbyIntake standby;
   public volatile @Nullable CompletableFuture<Void> gate;
@@ -208,7 +209,7 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlock
 
   @Override
   public Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
-    return correction.apply(local);
+    return correction.apply(local, table);
   }
 
   @Override

@@ -20,7 +20,6 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -220,9 +219,7 @@ public final class LeaderFeed {
       writeStartNanos = runtime.nanoTime();
       intake.setRecordFilter(
           record ->
-              ingest.isDeletedAgainInBatch(record.key())
-                  ? Optional.of(record)
-                  : local.correctIfProvisional(record, intake.table()));
+              local.correctIfProvisional(record, ingest.withoutRepeatedDeletions(intake.table())));
       if (!local.isActiveActive()) {
         // Otherwise StandbySyncScheduler serves the requests, whatever this member's role is.
         local.setWriteRequestHandler(() -> loop.execute(this::onWriteRequested));

@@ -222,12 +222,14 @@ public final class LeaderFeeds {
 
   /**
    * Returns a future that completes when all changes that the sources have reported are committed.
+   * It then waits for repeated deletions, because the next leader would not know of them.
    */
   public CompletableFuture<Void> whenPendingChangesCommitted() {
     return CompletableFuture.allOf(
-        feeds.values().stream()
-            .map(feed -> ingest.whenDrained(feed.pendingChangeQueue()))
-            .toArray(CompletableFuture[]::new));
+            feeds.values().stream()
+                .map(feed -> ingest.whenDrained(feed.pendingChangeQueue()))
+                .toArray(CompletableFuture[]::new))
+        .thenCompose(unused -> ingest.whenRepeatedDeletionsCommitted());
   }
 
   /**

@@ -146,7 +146,7 @@ public final class FeedIntake implements PollingIntake {
 
   /** Returns whether the next batch has work here, even if it is only a poll of the source. */
   boolean needsBatch() {
-    return awaitsPoll || !isEmpty();
+    return (awaitsPoll && !closed) || !isEmpty();
   }
 
   void setCommitIntervalNanos(long nanos) {
@@ -190,10 +190,17 @@ public final class FeedIntake implements PollingIntake {
       if (before == null && pending.size() == EntryCodec.MAX_MUTATIONS) {
         onFullBatch.run();
       }
-      counters.setQueueDepth(pending.size());
+      publishDepth();
     }
     onChangeQueued.run();
     return true;
+  }
+
+  /** A closed queue must not publish, because its successor shares the counters. */
+  private void publishDepth() {
+    if (!closed) {
+      counters.setQueueDepth(pending.size());
+    }
   }
 
   private void markOverflowedAndWarn() {
@@ -234,7 +241,7 @@ public final class FeedIntake implements PollingIntake {
   boolean drainInto(
       BatchBuilder batch, RecordLimiter limits, Predicate<Kind> isSupportedByAllMembers) {
     // The source offers changes under its own locks, so this queue must not be locked yet.
-    awaitsPoll = poller.getAsBoolean();
+    awaitsPoll = !closed && poller.getAsBoolean();
     synchronized (pending) {
       applyCommands();
       boolean moved = false;
@@ -263,7 +270,7 @@ public final class FeedIntake implements PollingIntake {
         next.remove();
         bytes -= estimateBytes(mutation);
       }
-      counters.setQueueDepth(pending.size());
+      publishDepth();
       return moved;
     }
   }
@@ -344,15 +351,17 @@ public final class FeedIntake implements PollingIntake {
 
   /**
    * Closes the queue and passes its uncommitted records to the handler from {@link
-   * #setHandlerForRecordsPendingAtClose}. Called when the term ends or replication is stopped.
+   * #setHandlerForRecordsPendingAtClose}. Called when the term ends or replication is stopped. A
+   * closed queue still tracks which of its changes in flight must be deleted again.
    */
   void close() {
     synchronized (pending) {
+      if (closed) {
+        return;
+      }
       closed = true;
       applyCommands();
-      keysToDeleteAgain.clear();
       reportUncommittedRecords();
-      inFlight.clear();
       pending.clear();
       bytes = 0;
       counters.setQueueDepth(0);
@@ -399,20 +408,24 @@ public final class FeedIntake implements PollingIntake {
       Predicate<Mutation> obsolete =
           each -> each instanceof Mutation.Put put && keys.test(put.session().key());
       dropPendingChanges(obsolete);
-      counters.setQueueDepth(pending.size());
+      publishDepth();
       inFlight.stream()
           .filter(obsolete)
           .forEach(each -> keysToDeleteAgain.add((SessionKey) keyOf(each)));
     }
   }
 
-  /** Returns whether there was any key, even one that {@code into} already had. */
-  boolean drainKeysToDeleteAgain(Set<SessionKey> into) {
+  boolean hasKeysToDeleteAgain() {
     synchronized (pending) {
-      boolean any = !keysToDeleteAgain.isEmpty();
+      applyCommands();
+      return !keysToDeleteAgain.isEmpty();
+    }
+  }
+
+  void drainKeysToDeleteAgain(Set<SessionKey> into) {
+    synchronized (pending) {
       into.addAll(keysToDeleteAgain);
       keysToDeleteAgain.clear();
-      return any;
     }
   }
 

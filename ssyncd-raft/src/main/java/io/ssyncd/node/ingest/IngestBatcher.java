@@ -17,6 +17,7 @@ import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -175,11 +176,21 @@ public final class IngestBatcher {
         });
   }
 
-  /** Unregisters and closes a queue, which drops its pending changes. Thread-safe. */
+  /**
+   * Closes a queue, which drops its pending changes. The queue stays registered until its changes
+   * in flight are committed, because a purge or a clear can still overtake them. Thread-safe.
+   */
   public void removeAndCloseQueue(FeedIntake intake) {
-    intakes.remove(intake);
     intake.close();
-    thread.execute(this::completeQueueDrainFutures);
+    thread.execute(
+        () -> {
+          forgetClosedQueues();
+          completeQueueDrainFutures();
+        });
+  }
+
+  private void forgetClosedQueues() {
+    intakes.removeIf(intake -> intake.isClosed() && isDrained(intake));
   }
 
   private void onRecordsDeleted(Predicate<SessionKey> keys) {
@@ -214,10 +225,22 @@ public final class IngestBatcher {
    * has ended. Thread-safe.
    */
   public CompletableFuture<Void> whenDrained(FeedIntake intake) {
+    return proposeUntil(() -> isDrained(intake));
+  }
+
+  /**
+   * Completes when no queue has a repeated deletion pending or in flight, or ingest has ended.
+   * Thread-safe.
+   */
+  public CompletableFuture<Void> whenRepeatedDeletionsCommitted() {
+    return proposeUntil(() -> !hasRepeatedDeletions());
+  }
+
+  private CompletableFuture<Void> proposeUntil(BooleanSupplier isDrained) {
     CompletableFuture<Void> done = new CompletableFuture<>();
     thread.execute(
         () -> {
-          drains.add(new DrainRequest(() -> isDrained(intake), done));
+          drains.add(new DrainRequest(isDrained, done));
           // Propose now instead of waiting out the pause between batches, because a leadership
           // handover may be waiting for this queue to empty.
           proposeNextBatch();
@@ -333,9 +356,7 @@ public final class IngestBatcher {
     // always fit, because each replaces a change of the previous batch that was at least as large.
     deletedAgain.clear();
     for (FeedIntake intake : all) {
-      if (intake.drainKeysToDeleteAgain(deletedAgain)) {
-        from.add(intake);
-      }
+      intake.drainKeysToDeleteAgain(deletedAgain);
     }
     if (proposals != null) {
       proposals.drainKeysToDeleteAgain(deletedAgain);
@@ -364,8 +385,19 @@ public final class IngestBatcher {
    * Returns whether the batch deletes a record that came back after a purge or a clear. A record
    * filter must then ignore the replicated record. Call only from a record filter.
    */
-  public boolean isDeletedAgainInBatch(SessionKey key) {
+  boolean isDeletedAgainInBatch(SessionKey key) {
     return deletedAgain.contains(key);
+  }
+
+  /** Hides the records that the batch deletes again. Use only within a record filter. */
+  public TableView withoutRepeatedDeletions(TableView table) {
+    return deletedAgain.isEmpty() ? table : new MaskedTableView(table, deletedAgain);
+  }
+
+  private boolean hasRepeatedDeletions() {
+    return (currentBatch != null && !deletedAgain.isEmpty())
+        || Lists.any(intakes, FeedIntake::hasKeysToDeleteAgain)
+        || (proposals != null && proposals.hasKeysToDeleteAgain());
   }
 
   /**
@@ -456,6 +488,7 @@ public final class IngestBatcher {
     currentBatch = null;
     batchInFlight = false;
     proposeNextBatch();
+    forgetClosedQueues();
     completeQueueDrainFutures();
     notifyCapacityAvailable();
   }

@@ -133,6 +133,10 @@ public final class ProposalQueue implements TableListener {
     return undecidedCount >= EntryCodec.MAX_MUTATIONS;
   }
 
+  boolean hasKeysToDeleteAgain() {
+    return !keysToDeleteAgain.isEmpty();
+  }
+
   void drainKeysToDeleteAgain(Set<SessionKey> into) {
     into.addAll(keysToDeleteAgain);
     keysToDeleteAgain.clear();
