@@ -110,7 +110,7 @@ final class DatasetReplicaUpdater {
       try (RemoteDatasetClient leader =
           connect(catalogue.liveMember(), catalogue.epoch(), cluster.throttle)) {
         Optional<OfferedGeneration> offered =
-            leader.requestNewerSnapshot(heldGeneration, interruptedGeneration);
+            requestRecordedOffer(leader, heldGeneration, interruptedGeneration, catalogue);
         interruptedGeneration = null;
         if (offered.isPresent()) {
           if (mode == DatasetSyncMode.PERIODIC) {
@@ -145,6 +145,27 @@ final class DatasetReplicaUpdater {
   }
 
   /**
+   * Requests a newer snapshot, and fails if the leader was replaced before it could record its
+   * offer in the Raft log. The new leader could prune an unrecorded snapshot before this member
+   * reports it, and the replica would then count as diverged.
+   */
+  private Optional<OfferedGeneration> requestRecordedOffer(
+      RemoteDatasetClient leader,
+      @Nullable Generation held,
+      @Nullable Generation preferred,
+      DatasetCatalogue catalogue)
+      throws IOException {
+    Optional<OfferedGeneration> offered = leader.requestNewerSnapshot(held, preferred);
+    if (offered.isPresent()) {
+      cluster.awaitCommittedEntriesApplied();
+      if (cluster.currentLeaderEpoch() != catalogue.epoch()) {
+        throw new IOException("the leader changed before the transfer began. Try again");
+      }
+    }
+    return offered;
+  }
+
+  /**
    * Pulls a snapshot when the leader lacks this replica's newest one. That happens if the leader
    * skipped the snapshot while it was a standby. Another standby, usually the former leader, may
    * still have it as an incremental base. If none has it, or that transfer fails, this method pulls
@@ -175,7 +196,8 @@ final class DatasetReplicaUpdater {
         if (offer != null && offer.hasIncrementalBase(held)) {
           // Request the same snapshot from the leader. This proves that the leader has it, and
           // records it in the Raft log, so that no member prunes it during the transfer.
-          leaderOffer = leader.requestNewerSnapshot(held, offer.generation()).orElse(leaderOffer);
+          leaderOffer =
+              requestRecordedOffer(leader, held, offer.generation(), catalogue).orElse(leaderOffer);
           if (leaderOffer.generation().snapshot().equals(offer.generation().snapshot())) {
             return local.pullAndVerifySnapshot(offer, catalogue);
           }
