@@ -187,6 +187,7 @@ final class DatasetReplicaUpdater {
           || !ahead.isAfter(held)) {
         continue;
       }
+      boolean askingLeader = false;
       try (RemoteDatasetClient standby =
           new RemoteDatasetClient(
               cluster, member.name(), local.name, cluster.throttle, pulledBytes)) {
@@ -196,15 +197,19 @@ final class DatasetReplicaUpdater {
         if (offer != null && offer.hasIncrementalBase(held)) {
           // Request the same snapshot from the leader. This proves that the leader has it, and
           // records it in the Raft log, so that no member prunes it during the transfer.
+          askingLeader = true;
           leaderOffer =
               requestRecordedOffer(leader, held, offer.generation(), catalogue).orElse(leaderOffer);
+          askingLeader = false;
           if (leaderOffer.generation().snapshot().equals(offer.generation().snapshot())) {
             return local.pullAndVerifySnapshot(offer, catalogue);
           }
         }
       } catch (IOException e) {
-        // If the disk is full or busy, a larger transfer from the leader would fail as well.
-        if (DatasetException.reasonOf(e) == DatasetException.FailureReason.FULL
+        // Fall back only if the standby is at fault. If the disk is full or busy, a larger transfer
+        // from the leader would fail as well.
+        if (askingLeader
+            || DatasetException.reasonOf(e) == DatasetException.FailureReason.FULL
             || DatasetException.reasonOf(e) == DatasetException.FailureReason.BUSY
             || catalogue.epoch()
                 < Math.max(cancelledBeforeEpoch.get(), cluster.currentLeaderEpoch())) {
