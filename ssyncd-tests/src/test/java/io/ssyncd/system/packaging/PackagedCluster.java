@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.ObjectMapper;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgException;
 import io.ssyncd.pound.standin.PoundCfgWriter;
@@ -22,6 +23,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.awaitility.core.ConditionTimeoutException;
 
 /**
  * Three Debian hosts, each with a simulated Pound, that run the commands of the installation and
@@ -216,8 +218,10 @@ final class PackagedCluster implements AutoCloseable {
   }
 
   /**
-   * Repeats {@code switch master} until lb1 holds the VIP. One request may not suffice, because a
-   * member that received traffic while the cluster was empty becomes the leader first.
+   * Repeats {@code switch master} until lb1 holds the VIP and replicates its sessions. One request
+   * may not suffice, because a member that received traffic while the cluster was empty becomes the
+   * leader first. The VIP alone proves nothing just after keepalived has started: lb1 can get it
+   * while it hands over to a member that noticed its own keepalived earlier.
    */
   private void moveVipToFirstHost() {
     await("lb1 serves")
@@ -226,8 +230,13 @@ final class PackagedCluster implements AutoCloseable {
         .pollInterval(Duration.ofSeconds(15))
         .until(
             () ->
-                vipHolderNames().equals("lb1")
+                (vipHolderNames().equals("lb1") && isIngesting(host("lb1")))
                     || host("lb1").run("ssyncdctl switch master").exitCode() < 0);
+  }
+
+  private static boolean isIngesting(DebianHost host) throws IOException {
+    String status = host.run("ssyncdctl -o json status").stdout();
+    return new ObjectMapper().readTree(status).path("state").asText().equals("INGESTING");
   }
 
   /** Returns the names of the hosts that hold the VIP, separated by spaces. */
@@ -289,13 +298,25 @@ final class PackagedCluster implements AutoCloseable {
   }
 
   private void awaitAllSessionsReplicated() {
-    hosts.forEach(
-        (name, host) ->
-            await(name + " holds all sessions")
-                .atMost(TIMEOUT)
-                .until(
-                    () -> host.run("ssyncdctl count http").stdout(),
-                    ("farm:  shop\n" + SESSIONS + "\n\n")::equals));
+    try {
+      hosts.forEach(
+          (name, host) ->
+              await(name + " holds all sessions")
+                  .atMost(TIMEOUT)
+                  .until(
+                      () -> host.run("ssyncdctl count http").stdout(),
+                      ("farm:  shop\n" + SESSIONS + "\n\n")::equals));
+    } catch (ConditionTimeoutException e) {
+      throw new AssertionError(e.getMessage() + describeDaemons(), e);
+    }
+  }
+
+  /** Returns each daemon's status and recent log, because the hosts are deleted after the test. */
+  private String describeDaemons() {
+    String command = "ssyncdctl status 2>&1; tail -n 100 /var/log/ssyncd.service.log";
+    return hosts.keySet().stream()
+        .map(name -> "\n" + name + ":\n" + host(name).run(command).stdout())
+        .collect(Collectors.joining());
   }
 
   @Override
