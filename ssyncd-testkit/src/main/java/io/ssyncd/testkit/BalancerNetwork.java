@@ -103,6 +103,16 @@ public final class BalancerNetwork implements AutoCloseable {
     bridge.run("ip", "link", "set", port, connected ? "up" : "down");
   }
 
+  /**
+   * Connects a balancer with an empty ARP table, like a host that has just booted. An entry that
+   * stayed unresolved during the outage would delay its first packets by up to a second. A new
+   * HAProxy marks a server down after one failed check, and then moves that server's clients.
+   */
+  public void connectAfterBoot(NetworkNamespace balancer) throws IOException, InterruptedException {
+    setLinkUp(balancer, true);
+    balancer.run("ip", "neighbour", "flush", "dev", "eth0");
+  }
+
   public void disconnectFromNetwork(TestClusterMember member)
       throws IOException, InterruptedException {
     setLinkUp(namespaceOf(member), false);

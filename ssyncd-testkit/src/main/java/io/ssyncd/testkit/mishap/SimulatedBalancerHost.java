@@ -249,7 +249,7 @@ final class SimulatedBalancerHost implements AutoCloseable {
    * running. Does not wait for ssyncd to become ready.
    */
   void setUpNetworkAndStartServices() throws IOException, InterruptedException {
-    setLinkUp(true);
+    network.connectAfterBoot(namespace);
     setIpForwarding(true);
     loadNftRules();
     loadIptablesRules();

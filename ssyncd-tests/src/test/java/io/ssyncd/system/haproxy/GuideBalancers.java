@@ -111,7 +111,7 @@ final class GuideBalancers implements AutoCloseable {
   /** Starts the hosts' services, without waiting until ssyncd is ready. */
   void boot(List<Balancer> hosts) throws Exception {
     for (Balancer host : hosts) {
-      network.setLinkUp(host.namespace(), true);
+      network.connectAfterBoot(host.namespace());
       host.haproxy().start();
       host.keepalived().start();
       host.member().start();

@@ -130,11 +130,14 @@ final class ActiveBalancer implements AutoCloseable {
     }
   }
 
+  /** The link is down only while the whole host is. */
   void setLinkUp(boolean up) throws IOException, InterruptedException {
-    if (up != linkUp) {
-      network.setLinkUp(namespace, up);
-      linkUp = up;
+    if (up && !linkUp) {
+      network.connectAfterBoot(namespace);
+    } else if (!up && linkUp) {
+      network.setLinkUp(namespace, false);
     }
+    linkUp = up;
   }
 
   void setDropsPacketsFrom(ActiveBalancer sender, boolean drops)
