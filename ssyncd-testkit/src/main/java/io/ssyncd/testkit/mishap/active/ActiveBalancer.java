@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,7 @@ final class ActiveBalancer implements AutoCloseable {
   private static final Duration STATUS_TIMEOUT = Duration.ofSeconds(3);
   private static final Pattern SERVER = Pattern.compile(" key=(\\S+) .* server_key=(\\S+)");
   private static final Pattern COUNT = Pattern.compile(" key=(\\S+) .* http_req_cnt=(\\d+)");
+  private static final Pattern SERVER_DOWN = Pattern.compile("Server shop/(\\S+) is DOWN");
 
   private final UnpackedDistribution distribution;
   private final BalancerNetwork network;
@@ -46,6 +48,9 @@ final class ActiveBalancer implements AutoCloseable {
   private boolean daemonHung;
   private boolean haproxyRunning;
   private boolean linkUp = true;
+
+  /** How many characters of HAProxy's log {@link #takeServersMarkedDown} has examined. */
+  private int logPosition;
 
   /**
    * Writes the configuration, but starts nothing.
@@ -118,6 +123,7 @@ final class ActiveBalancer implements AutoCloseable {
   void setHaproxyRunning(boolean running) throws IOException, InterruptedException {
     if (running && !haproxyRunning) {
       HaproxyProcess unused = namespace.callInNamespace(haproxy::start);
+      logPosition = 0;
     } else if (!running) {
       haproxy.close();
     }
@@ -208,8 +214,22 @@ final class ActiveBalancer implements AutoCloseable {
 
   /** Returns whether the hold has timed out since HAProxy was last started. */
   boolean hasHoldTimedOut() throws IOException {
-    return Files.readString(haproxy.configFile().resolveSibling("haproxy.log"))
-        .contains("ssyncd has not filled the stick tables");
+    return haproxyLog().contains("ssyncd has not filled the stick tables");
+  }
+
+  /** Returns the servers that HAProxy has marked down since the last call or its last start. */
+  Set<String> takeServersMarkedDown() throws IOException {
+    String log = haproxyLog();
+    Set<String> down = new TreeSet<>();
+    for (Matcher line = SERVER_DOWN.matcher(log).region(logPosition, log.length()); line.find(); ) {
+      down.add(line.group(1));
+    }
+    logPosition = log.lastIndexOf('\n') + 1;
+    return down;
+  }
+
+  private String haproxyLog() throws IOException {
+    return Files.readString(haproxy.configFile().resolveSibling("haproxy.log"));
   }
 
   /** Returns all of HAProxy's entries, for the files of a failed round. */

@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -168,6 +169,7 @@ public final class ActiveDrill {
     fail("status does not exit with 0", poll(HEALTH_TIMEOUT, this::unhealthyMembers));
     List<Exchange> exchanges = clients.takeExchanges();
     established.keySet().retainAll(Set.copyOf(cookies));
+    established.keySet().removeAll(clientsMovedByHealthChecks(established, exchanges));
     checkEstablished(established, exchanges, excusedBalancers(faults, byRole), start);
     System.out.printf(
         "  leader %s; %d clients agreed %s after the end (%s after the undo); healthy after %s;"
@@ -300,6 +302,36 @@ public final class ActiveDrill {
   }
 
   /**
+   * Returns the clients that a balancer sent elsewhere in a round in which it marked their running
+   * server down. One failed check suffices in a new process. ssyncd must replicate such a move.
+   */
+  private Set<String> clientsMovedByHealthChecks(
+      Map<String, String> established, List<Exchange> exchanges) throws IOException {
+    Set<String> moved = new HashSet<>();
+    for (ActiveBalancer balancer : balancers) {
+      Set<String> down = balancer.takeServersMarkedDown();
+      down.retainAll(established.values());
+      List<String> movedHere = new ArrayList<>();
+      for (Exchange each : exchanges) {
+        String server = established.getOrDefault(each.client(), each.result());
+        if (each.via().equals(balancer)
+            && each.reachedServer()
+            && !server.equals(each.result())
+            && down.contains(server)) {
+          movedHere.add(each.client());
+        }
+      }
+      if (!down.isEmpty()) {
+        System.out.printf(
+            "  %s marked the running servers %s down, and moved the clients %s%n",
+            balancer, down, movedHere);
+      }
+      moved.addAll(movedHere);
+    }
+    return moved;
+  }
+
+  /**
    * Returns the balancers that had to serve from an empty table: HAProxy was restarted, and its
    * hold was ended by a reload, or timed out for lack of a daemon.
    */
@@ -310,13 +342,25 @@ public final class ActiveDrill {
       boolean noDaemon =
           affects(faults, role, kind -> kind.killsDaemon() || kind == Kind.DAEMON_HUNG);
       boolean holdEnded =
-          (noDaemon && affects(faults, role, Kind::reloads))
+          (noDaemon && isReloadedAfterRestart(faults, role))
               || ((noDaemon || !timed) && byRole.get(role).hasHoldTimedOut());
       if (affects(faults, role, Kind::killsHaproxy) && holdEnded) {
         excused.add(byRole.get(role));
       }
     }
     return excused;
+  }
+
+  /** A reload does nothing to a HAProxy that is dead, and cannot end a later process's hold. */
+  private static boolean isReloadedAfterRestart(List<Fault> faults, int role) {
+    List<Fault> own = faults.stream().filter(fault -> fault.targets().contains(role)).toList();
+    int restartMs =
+        own.stream()
+            .filter(fault -> fault.kind().killsHaproxy())
+            .mapToInt(Fault::endMs)
+            .max()
+            .orElse(Integer.MAX_VALUE);
+    return own.stream().anyMatch(fault -> fault.kind().reloads() && fault.startMs() >= restartMs);
   }
 
   /** Even after an excused response, the tables must return to the committed server. */
