@@ -30,7 +30,8 @@ import org.jspecify.annotations.Nullable;
  *       is therefore compared with the version that HAProxy reported last.
  *   <li>HAProxy stores the server when the response arrives, so a slow response can bring back a
  *       server that has lost. Such an assignment is undone at once, unless the current server is
- *       down. Waiting for the log would let the next requests copy it.
+ *       down. Waiting for the log would let the next requests copy it. The same applies to a
+ *       request that a new process routed before its refill, because no hold delayed it.
  * </ul>
  *
  * <p>HAProxy does not report evictions. In a table that is 90% full, a tag that returns to 0, or a
@@ -107,6 +108,11 @@ public final class ConflictResolver {
   /** The barrier that confirms the last write for which there was no room in the histories. */
   private long unrecordedBarrier;
 
+  /** Until then, all servers are protected. A refill has too many keys for the histories. */
+  private long refillSettledMs;
+
+  private long refilledKeys;
+
   public ConflictResolver(
       HaproxyConfig config, MirroredTables tables, ChangeProposer proposer, Listener listener) {
     this.config = config;
@@ -163,10 +169,13 @@ public final class ConflictResolver {
     }
     boolean moved = entry.hasServer() && !entry.server().equals(serverOf(current));
     boolean necessary = moved && current != null && listener.hasDownServer(current);
-    boolean undone =
-        moved && !necessary && history != null && history.rejects(entry.server(), nowMs);
+    boolean mayBeStale =
+        (nowMs < refillSettledMs && current != null && current.hasServer())
+            || (history != null && history.rejects(entry.server(), nowMs));
+    boolean undone = moved && !necessary && mayBeStale;
     StickEntry accepted = undone || entry.hasUnknownServer() ? entry.withServerOf(current) : entry;
-    if (history != null && undone) {
+    if (undone) {
+      history = history == null ? historyOf(entry.key()) : history;
       history.undoneMove = entry;
       history.keepUntilMs = Math.max(history.keepUntilMs, nowMs + HEALTH_DELAY_MS);
     } else if (moved) {
@@ -296,7 +305,14 @@ public final class ConflictResolver {
   public void onWrite(
       OpaqueKey key, @Nullable LocalEntry before, @Nullable StickEntry after, long barrier) {
     StickEntry old = before == null ? null : before.entry();
-    if (old == null ? !tables.isWritten() : after != null && after.hasSameDataAs(old)) {
+    if (old == null && !tables.isWritten()) {
+      // After a reload, only a few entries are missing, and a deployment may be moving clients.
+      if (++refilledKeys * 2 > tables.size()) {
+        refillSettledMs = config.nowMs() + SETTLE_MS;
+      }
+      return;
+    }
+    if (old != null && after != null && after.hasSameDataAs(old)) {
       return;
     }
     History history = historyOf(key);

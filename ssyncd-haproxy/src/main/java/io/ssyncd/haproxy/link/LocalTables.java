@@ -362,6 +362,7 @@ public final class LocalTables implements MirroredTables {
     return oversizedKeys.containsKey(scope);
   }
 
+  @Override
   public int size() {
     return size.get();
   }

@@ -42,6 +42,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Plays one balancer's updates and writes in a fixed order, on a virtual clock. */
 class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
@@ -166,6 +167,69 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
     pass(1);
     use("a", 0, 0);
     assertThat(committed()).startsWith("server=a");
+  }
+
+  /** Replaces HAProxy with an empty process, and restores a client that was assigned long ago. */
+  private void restartAndRefill(String server) {
+    StickEntry assigned = entry(server, 1, 0);
+    pass(30_000);
+    tables = new LocalTables(MemberRuntime.system(), link, null);
+    tables.define(new TableDefinition(1, SCOPE, LAYOUT));
+    write(assigned);
+    tables.onFullWriteCompleted();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aResponseFromBeforeTheRefillMovesNoClient(boolean overtakenByAnotherRequest) {
+    restartAndRefill("a");
+    pass(ConflictResolver.SETTLE_MS - 1);
+    if (overtakenByAnotherRequest) {
+      use("a", 1, 1);
+    }
+    use("b", 1, 1);
+    assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=1 gpc0=1");
+    pass(1);
+    use("b", 1, 1);
+    assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=1 gpc0=1");
+  }
+
+  @Test
+  void aClientLeavesADeadServerRightAfterTheRefill() {
+    restartAndRefill("a");
+    pass(100);
+    use("b", 1, 0);
+    downServers.add("a");
+    pass(1500);
+    assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=1 gpc0=0");
+  }
+
+  @Test
+  void aClientMovesRightAfterAReloadThatMissedAnotherClient() {
+    StickEntry assigned = entry("a", 0, 0);
+    commitElsewhere(assigned);
+    pass(30_000);
+    tables = new LocalTables(MemberRuntime.system(), link, null);
+    tables.define(new TableDefinition(1, SCOPE, LAYOUT));
+    tables.onReadEntry(assigned);
+    tables.onReadEntry(entryOf("transferred"));
+    write(entryOf("missed"));
+    tables.onFullWriteCompleted();
+    pass(100);
+    use("b", 0, 0);
+    assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=0 gpc0=0");
+  }
+
+  private StickEntry entryOf(String client) {
+    return new StickEntry(TestEntries.key(client), LAYOUT, startMs, Bytes.utf8("a"), new long[3]);
+  }
+
+  @Test
+  void aBanIsLiftedRightAfterTheRefill() {
+    restartAndRefill("a");
+    pass(100);
+    use("a", 0, 0);
+    assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=0 gpc0=0");
   }
 
   @Test
