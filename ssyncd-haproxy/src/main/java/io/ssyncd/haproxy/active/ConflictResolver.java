@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>HAProxy stores the server when the response arrives, so a slow response can bring back a
  *       server that has lost. Such an assignment is undone at once, unless the current server is
  *       down. Waiting for the log would let the next requests copy it. The same applies to a
- *       request that a new process routed before its refill, because no hold delayed it.
+ *       request that HAProxy routed before a full write restored the client's entry.
  * </ul>
  *
  * <p>HAProxy does not report evictions. In a table that is 90% full, a tag that returns to 0, or a
@@ -51,6 +51,9 @@ public final class ConflictResolver {
 
   /** Beyond this many keys, new ones are unprotected. That is 40,000 new clients a second. */
   public static final int MAX_HISTORIES = 65_536;
+
+  /** A refill can have millions of keys, and must leave room for the histories of new clients. */
+  private static final int MAX_HISTORIES_IN_REFILL = MAX_HISTORIES / 4;
 
   /** How long an undone move waits for the admin socket to show that it was necessary. */
   private static final long HEALTH_DELAY_MS = 3000;
@@ -108,10 +111,8 @@ public final class ConflictResolver {
   /** The barrier that confirms the last write for which there was no room in the histories. */
   private long unrecordedBarrier;
 
-  /** Until then, all servers are protected. A refill has too many keys for the histories. */
+  /** Until this time, every assignment counts as recent, because a restored key has no history. */
   private long refillSettledMs;
-
-  private long refilledKeys;
 
   public ConflictResolver(
       HaproxyConfig config, MirroredTables tables, ChangeProposer proposer, Listener listener) {
@@ -305,16 +306,28 @@ public final class ConflictResolver {
   public void onWrite(
       OpaqueKey key, @Nullable LocalEntry before, @Nullable StickEntry after, long barrier) {
     StickEntry old = before == null ? null : before.entry();
-    if (old == null && !tables.isWritten()) {
-      // After a reload, only a few entries are missing, and a deployment may be moving clients.
-      if (++refilledKeys * 2 > tables.size()) {
-        refillSettledMs = config.nowMs() + SETTLE_MS;
-      }
-      return;
+    if (old == null ? tables.isWritten() : after == null || !after.hasSameDataAs(old)) {
+      recordWrite(key, old, after, barrier);
     }
-    if (old != null && after != null && after.hasSameDataAs(old)) {
-      return;
+    if (old == null && after != null && after.hasServer() && tables.isFullWriteRunning()) {
+      protectRestoredServer(key);
     }
+  }
+
+  /** However old the assignment is, HAProxy may just have routed its client without the entry. */
+  private void protectRestoredServer(OpaqueKey key) {
+    long settledMs = config.nowMs() + SETTLE_MS;
+    if (histories.size() < MAX_HISTORIES_IN_REFILL) {
+      History history = historyOf(key);
+      history.settledMs = settledMs;
+      history.keepUntilMs = Math.max(history.keepUntilMs, settledMs);
+    } else {
+      refillSettledMs = settledMs;
+    }
+  }
+
+  private void recordWrite(
+      OpaqueKey key, @Nullable StickEntry old, @Nullable StickEntry after, long barrier) {
     History history = historyOf(key);
     unrecordedBarrier = histories.containsKey(key) ? unrecordedBarrier : barrier;
     if (history.barrier <= barriersPassed) {

@@ -362,7 +362,6 @@ public final class LocalTables implements MirroredTables {
     return oversizedKeys.containsKey(scope);
   }
 
-  @Override
   public int size() {
     return size.get();
   }
@@ -370,6 +369,11 @@ public final class LocalTables implements MirroredTables {
   /** Returns whether HAProxy has more entries than {@link HaproxyConfig#maxMirroredEntries}. */
   public boolean hasOverflowed() {
     return overflowed;
+  }
+
+  @Override
+  public boolean isFullWriteRunning() {
+    return fullWriteRunning;
   }
 
   @Override

@@ -6,8 +6,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The mirrors of one HAProxy process. All methods but {@link #scopes}, {@link #size} and {@link
- * #isWritten} need the connection's lock.
+ * The mirrors of one HAProxy process. All methods but {@link #scopes} and {@link #isWritten} need
+ * the connection's lock.
  */
 public interface MirroredTables {
   Set<Scope> scopes();
@@ -21,8 +21,7 @@ public interface MirroredTables {
 
   void remove(OpaqueKey key);
 
-  /** Returns the number of entries in all mirrors. */
-  int size();
+  boolean isFullWriteRunning();
 
   /** Returns whether a full write to this process has completed. */
   boolean isWritten();

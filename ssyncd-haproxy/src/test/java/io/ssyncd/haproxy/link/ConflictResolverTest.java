@@ -31,6 +31,7 @@ import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.net.UnixDomainSocketAddress;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -172,11 +173,56 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   /** Replaces HAProxy with an empty process, and restores a client that was assigned long ago. */
   private void restartAndRefill(String server) {
     StickEntry assigned = entry(server, 1, 0);
+    replaceProcess();
+    writeAll(List.of(assigned));
+  }
+
+  private void replaceProcess() {
     pass(30_000);
     tables = new LocalTables(MemberRuntime.system(), link, null);
     tables.define(new TableDefinition(1, SCOPE, LAYOUT));
-    write(assigned);
+  }
+
+  private void writeAll(List<StickEntry> entries) {
+    tables.onFullWriteStarted();
+    entries.forEach(this::write);
     tables.onFullWriteCompleted();
+    tables.onWriterClosed();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"10, 0", "0, 20000"})
+  void aRefillOfAnySizeProtectsItsServers(int newClients, int otherRestoredClients) {
+    List<StickEntry> replicated = new ArrayList<>();
+    for (int client = 0; client < otherRestoredClients; client++) {
+      replicated.add(entryOf("restored" + client));
+    }
+    replicated.add(entry("a", 0, 0));
+    replaceProcess();
+    for (int client = 0; client < newClients; client++) {
+      tables.onReadEntry(entryOf("new" + client));
+    }
+    writeAll(replicated);
+    pass(ConflictResolver.SETTLE_MS - 1);
+    use("b", 0, 0);
+    assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=0 gpc0=0");
+    assertThat(tables.conflicts.queueStatus().depth())
+        .isLessThan(ConflictResolver.MAX_HISTORIES / 2);
+    pass(1);
+    use("b", 0, 0);
+    assertThat(committed()).startsWith("server=b");
+  }
+
+  @Test
+  void theWriteAfterTheCatchUpProtectsItsServersToo() {
+    StickEntry assigned = entry("a", 0, 0);
+    replaceProcess();
+    writeAll(List.of(entryOf("known before the boot")));
+    pass(5000);
+    writeAll(List.of(assigned));
+    pass(ConflictResolver.SETTLE_MS - 1);
+    use("b", 0, 0);
+    assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=0 gpc0=0");
   }
 
   @ParameterizedTest
@@ -208,13 +254,9 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   void aClientMovesRightAfterAReloadThatMissedAnotherClient() {
     StickEntry assigned = entry("a", 0, 0);
     commitElsewhere(assigned);
-    pass(30_000);
-    tables = new LocalTables(MemberRuntime.system(), link, null);
-    tables.define(new TableDefinition(1, SCOPE, LAYOUT));
+    replaceProcess();
     tables.onReadEntry(assigned);
-    tables.onReadEntry(entryOf("transferred"));
-    write(entryOf("missed"));
-    tables.onFullWriteCompleted();
+    writeAll(List.of(entryOf("missed"), entryOf("also missed")));
     pass(100);
     use("b", 0, 0);
     assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=0 gpc0=0");
