@@ -49,8 +49,10 @@ final class ActiveBalancer implements AutoCloseable {
   private boolean haproxyRunning;
   private boolean linkUp = true;
 
-  /** How many characters of HAProxy's log {@link #takeServersMarkedDown} has examined. */
+  /** How many characters of HAProxy's log {@link #serversMarkedDown} reflects. */
   private int logPosition;
+
+  private final Set<String> serversMarkedDown = new TreeSet<>();
 
   /**
    * Writes the configuration, but starts nothing.
@@ -126,6 +128,10 @@ final class ActiveBalancer implements AutoCloseable {
       logPosition = 0;
     } else if (!running) {
       haproxy.close();
+      if (haproxyRunning) {
+        // The next start truncates the log.
+        scanLog();
+      }
     }
     haproxyRunning = running;
   }
@@ -217,15 +223,20 @@ final class ActiveBalancer implements AutoCloseable {
     return haproxyLog().contains("ssyncd has not filled the stick tables");
   }
 
-  /** Returns the servers that HAProxy has marked down since the last call or its last start. */
+  /** Returns the servers that HAProxy has marked down since the last call. */
   Set<String> takeServersMarkedDown() throws IOException {
+    scanLog();
+    Set<String> down = new TreeSet<>(serversMarkedDown);
+    serversMarkedDown.clear();
+    return down;
+  }
+
+  private void scanLog() throws IOException {
     String log = haproxyLog();
-    Set<String> down = new TreeSet<>();
     for (Matcher line = SERVER_DOWN.matcher(log).region(logPosition, log.length()); line.find(); ) {
-      down.add(line.group(1));
+      serversMarkedDown.add(line.group(1));
     }
     logPosition = log.lastIndexOf('\n') + 1;
-    return down;
   }
 
   private String haproxyLog() throws IOException {

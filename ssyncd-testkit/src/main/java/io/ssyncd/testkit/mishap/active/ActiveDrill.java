@@ -75,7 +75,7 @@ public final class ActiveDrill {
    * Runs the rounds with the given numbers, prints the results, and returns whether all passed.
    *
    * @param directory receives the logs; must contain the certificates in {@code tls}
-   * @param timed whether to enforce the limit of 5 s
+   * @param timed whether to enforce the limit of 5 s, and to assume that no health check times out
    */
   public static boolean run(
       UnpackedDistribution distribution,
@@ -169,7 +169,10 @@ public final class ActiveDrill {
     fail("status does not exit with 0", poll(HEALTH_TIMEOUT, this::unhealthyMembers));
     List<Exchange> exchanges = clients.takeExchanges();
     established.keySet().retainAll(Set.copyOf(cookies));
-    established.keySet().removeAll(clientsMovedByHealthChecks(established, exchanges));
+    Set<String> movedByHealthChecks = clientsMovedByHealthChecks(established, exchanges);
+    if (!timed) {
+      established.keySet().removeAll(movedByHealthChecks);
+    }
     checkEstablished(established, exchanges, excusedBalancers(faults, byRole), start);
     System.out.printf(
         "  leader %s; %d clients agreed %s after the end (%s after the undo); healthy after %s;"
@@ -181,6 +184,8 @@ public final class ActiveDrill {
         format(since(recovered)),
         exchanges.stream().filter(Exchange::reachedServer).count(),
         exchanges.size());
+    // Such a move may have followed the last poll, and must not fail the next round.
+    agreed.keySet().removeAll(movedByHealthChecks);
     return exchanges;
   }
 
@@ -303,7 +308,8 @@ public final class ActiveDrill {
 
   /**
    * Returns the clients that a balancer sent elsewhere in a round in which it marked their running
-   * server down. One failed check suffices in a new process. ssyncd must replicate such a move.
+   * server down. One failed check suffices in a new process, and ssyncd must replicate such a move.
+   * HAProxy's log has no times, so the result can include clients that moved for another reason.
    */
   private Set<String> clientsMovedByHealthChecks(
       Map<String, String> established, List<Exchange> exchanges) throws IOException {
