@@ -52,8 +52,8 @@ public final class ConflictResolver {
   /** Beyond this many keys, new ones are unprotected. That is 40,000 new clients a second. */
   public static final int MAX_HISTORIES = 65_536;
 
-  /** A refill can have millions of keys, and must leave room for the histories of new clients. */
-  private static final int MAX_HISTORIES_IN_REFILL = MAX_HISTORIES / 4;
+  /** A refill can have millions of keys. Beyond this many, it protects all keys at once. */
+  private static final int MAX_RESTORED_KEYS = 16_384;
 
   /** How long an undone move waits for the admin socket to show that it was necessary. */
   private static final long HEALTH_DELAY_MS = 3000;
@@ -111,7 +111,12 @@ public final class ConflictResolver {
   /** The barrier that confirms the last write for which there was no room in the histories. */
   private long unrecordedBarrier;
 
-  /** Until this time, every assignment counts as recent, because a restored key has no history. */
+  /**
+   * The keys that a full write has just added, with the time until which their moves are undone.
+   */
+  private final Map<OpaqueKey, Long> restoredKeys = new HashMap<>();
+
+  /** The same time for all keys, if a refill did not fit into {@link #restoredKeys}. */
   private long refillSettledMs;
 
   public ConflictResolver(
@@ -171,7 +176,7 @@ public final class ConflictResolver {
     boolean moved = entry.hasServer() && !entry.server().equals(serverOf(current));
     boolean necessary = moved && current != null && listener.hasDownServer(current);
     boolean mayBeStale =
-        (nowMs < refillSettledMs && current != null && current.hasServer())
+        (current != null && current.hasServer() && isJustRestored(entry.key(), nowMs))
             || (history != null && history.rejects(entry.server(), nowMs));
     boolean undone = moved && !necessary && mayBeStale;
     StickEntry accepted = undone || entry.hasUnknownServer() ? entry.withServerOf(current) : entry;
@@ -317,13 +322,15 @@ public final class ConflictResolver {
   /** However old the assignment is, HAProxy may just have routed its client without the entry. */
   private void protectRestoredServer(OpaqueKey key) {
     long settledMs = config.nowMs() + SETTLE_MS;
-    if (histories.size() < MAX_HISTORIES_IN_REFILL) {
-      History history = historyOf(key);
-      history.settledMs = settledMs;
-      history.keepUntilMs = Math.max(history.keepUntilMs, settledMs);
+    if (restoredKeys.size() < MAX_RESTORED_KEYS) {
+      restoredKeys.put(key, settledMs);
     } else {
       refillSettledMs = settledMs;
     }
+  }
+
+  private boolean isJustRestored(OpaqueKey key, long nowMs) {
+    return nowMs < refillSettledMs || nowMs < restoredKeys.getOrDefault(key, 0L);
   }
 
   private void recordWrite(
@@ -433,6 +440,7 @@ public final class ConflictResolver {
         .values()
         .removeIf(each -> each.keepUntilMs <= nowMs && each.barrier <= barriersPassed);
     historyCount = histories.size();
+    restoredKeys.values().removeIf(settledMs -> settledMs <= nowMs);
     tables.scopes().forEach(proposer::notePurges);
     List<StickEntry> undoneMoves =
         histories.values().stream().map(each -> each.undoneMove).filter(Objects::nonNull).toList();

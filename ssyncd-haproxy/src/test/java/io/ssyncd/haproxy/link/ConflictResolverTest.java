@@ -206,8 +206,6 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
     pass(ConflictResolver.SETTLE_MS - 1);
     use("b", 0, 0);
     assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=0 gpc0=0");
-    assertThat(tables.conflicts.queueStatus().depth())
-        .isLessThan(ConflictResolver.MAX_HISTORIES / 2);
     pass(1);
     use("b", 0, 0);
     assertThat(committed()).startsWith("server=b");
@@ -238,6 +236,30 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
     pass(1);
     use("b", 1, 1);
     assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=1 gpc0=1");
+  }
+
+  @Test
+  void aSmallRefillAmongManyNewAssignmentsProtectsNoOtherClient() {
+    write(entry("a", 0, 0));
+    pass(30_000);
+    for (int client = 0; client < 20_000; client++) {
+      write(entryOf("new" + client));
+    }
+    writeAll(List.of(entryOf("missed")));
+    pass(100);
+    use("b", 0, 0);
+    assertThat(List.of(local(), committed())).containsOnly("server=b gpt0=0 gpc0=0");
+  }
+
+  @Test
+  void aClientThatIsEvictedRightAfterTheRefillReturnsToItsServer() {
+    StickEntry assigned = entry("a", 0, 0);
+    replaceProcess();
+    writeAll(List.of(assigned));
+    tables.remove(KEY);
+    pass(100);
+    use("b", 0, 0);
+    assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=0 gpc0=0");
   }
 
   @Test
