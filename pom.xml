@@ -6,7 +6,7 @@
 
   <groupId>io.ssyncd</groupId>
   <artifactId>ssyncd</artifactId>
-  <version>1.3.0</version>
+  <version>2.0.0</version>
   <packaging>pom</packaging>
 
   <name>ssyncd</name>
@@ -37,7 +37,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- When this version was made, whenever it is built: archives of equal sources are equal. -->
-    <project.build.outputTimestamp>2026-12-31T00:00:00Z</project.build.outputTimestamp>
+    <project.build.outputTimestamp>2027-01-05T00:00:00Z</project.build.outputTimestamp>
 
     <!-- The JUnit tag expression that selects the tests. The default is the everyday tests, which have no tag. -->
     <ssyncd.groups>none()</ssyncd.groups>

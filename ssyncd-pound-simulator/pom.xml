@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.ssyncd</groupId>
     <artifactId>ssyncd</artifactId>
-    <version>1.3.0</version>
+    <version>2.0.0</version>
   </parent>
   <artifactId>ssyncd-pound-simulator</artifactId>
   <description>A Pound simulator that speaks the session protocol and crashes on the same input as the real Pound.</description>

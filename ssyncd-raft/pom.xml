@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.ssyncd</groupId>
     <artifactId>ssyncd</artifactId>
-    <version>1.3.0</version>
+    <version>2.0.0</version>
   </parent>
   <artifactId>ssyncd-raft</artifactId>
   <description>The library: records, the replicated table, the log, the node.</description>

@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.ssyncd</groupId>
     <artifactId>ssyncd</artifactId>
-    <version>1.3.0</version>
+    <version>2.0.0</version>
   </parent>
   <artifactId>ssyncd-sources</artifactId>
   <description>Where sessions come from: Pound and xt_recent, with the protocol and format that sinks share.</description>

@@ -19,7 +19,7 @@
     <dependency>
       <groupId>io.ssyncd</groupId>
       <artifactId>ssyncd-raft</artifactId>
-      <version>1.3.0</version>
+      <version>2.0.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>

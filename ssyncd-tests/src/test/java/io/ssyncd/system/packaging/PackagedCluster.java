@@ -91,8 +91,8 @@ final class PackagedCluster implements AutoCloseable {
       DebianHost host = new DebianHost(dir.resolve(name), below, at.commandPrefix());
       hosts.put(name, host);
       Files.createSymbolicLink(ca.resolve(name), host.root());
-      Files.copy(built.file(), host.path("/root/ssyncd_1.3.0_all.deb"));
-      Files.copy(newer.file(), host.path("/root/ssyncd_1.3.1_all.deb"));
+      Files.copy(built.file(), host.path("/root/ssyncd_2.0.0_all.deb"));
+      Files.copy(newer.file(), host.path("/root/ssyncd_2.0.1_all.deb"));
       Files.writeString(host.path("/etc/hostname"), name + "\n");
       copy(Path.of("src/test/resources/debian/editor"), host.path("/usr/local/bin/editor"));
     }
@@ -280,12 +280,12 @@ final class PackagedCluster implements AutoCloseable {
   /** Asserts the expected state after all commands of a guide's step have run. */
   void assertStateAfterStep(String step) {
     if (step.equals("Install")) {
-      assertClassArchivesBuiltFrom("ssyncd-cli-1.3.0.jar");
+      assertClassArchivesBuiltFrom("ssyncd-cli-2.0.0.jar");
       host("lb1")
           .run("grep /var/cache/ssyncd/ssyncd- /proc/$(cat /run/ssyncd.service.pid)/maps")
           .assertSuccess();
     } else if (step.equals("Upgrade")) {
-      assertClassArchivesBuiltFrom("ssyncd-cli-1.3.0+1.jar");
+      assertClassArchivesBuiltFrom("ssyncd-cli-2.0.0+1.jar");
     }
     if (step.equals("Remove")) {
       DebianHost gone = host("lb3");
