@@ -86,6 +86,12 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   }
 
   private Readiness connectionReadiness(TableView state) {
+    if (link.hasTooManyTables()) {
+      // All balancers usually share this fault. A worse impact than that of a daemon that is still
+      // connecting would move the VIP to each daemon that starts.
+      return Readiness.catchingUp(
+          "HAProxy has more stick tables than tune.peers.max-updates-at-once", 0, Duration.ZERO);
+    }
     Warning problem = link.problem();
     if (problem != null) {
       return Readiness.unavailable("HAProxy is not reachable (" + problem.code() + ")");

@@ -93,8 +93,12 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private volatile @Nullable Warning problem;
   private volatile boolean refused;
 
+  /** The number of tables that the previous connection's HAProxy shared. */
+  private volatile int tableCount;
+
   private volatile long reloadDeadlineNanos;
   private final UnknownServerRecovery recovery = new UnknownServerRecovery();
+  private final UpdateLimit updateLimit = new UpdateLimit();
 
   // The following fields are confined to the link's thread.
   private long lostNanos;
@@ -219,6 +223,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   private void onIdle(PeerConnection current) {
     if (current.session.isReady()) {
+      updateLimit.onReadCompleted();
       if (problem != null) {
         update(current, null);
       }
@@ -234,7 +239,9 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   private void onFailure(Warning warning, Duration grace) {
     recovery.onConnectionFailed();
-    if (connection != null && problem == null) {
+    PeerConnection failed = connection;
+    updateLimit.onConnectionFailed(failed == null ? 0 : failed.stalledTables);
+    if (failed != null && problem == null && !updateLimit.isExceeded()) {
       log.info("The connection to HAProxy has ended. ssyncd reconnects and compares all entries.");
     }
     dictionary = new ServerDictionary();
@@ -246,6 +253,9 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   private void onDisconnected() {
     publisher.flushDeferred();
     PeerConnection lost = connection;
+    if (lost != null) {
+      tableCount = lost.session.tables.sharedNames().size();
+    }
     if (lost != null && problem == null) {
       // The connection may have ended at the start of a pause, which must not extend the grace.
       lostNanos = runtime.nanoTime() - lost.lastPauseNanos();
@@ -310,6 +320,11 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   /** Returns whether entries are not replicated because HAProxy keeps withholding their servers. */
   public boolean hasUnknownServers() {
     return recovery.isFailing();
+  }
+
+  /** Returns whether HAProxy has more tables than it can send to a peer. */
+  public boolean hasTooManyTables() {
+    return updateLimit.isExceeded();
   }
 
   /** Begins a write, waiting for a reload and for any other writer to finish. */
@@ -456,13 +471,14 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
   @Override
   public SourceStatus status() {
-    Warning warning = problem;
+    Warning warning = updateLimit.warning();
+    warning = warning == null ? problem : warning;
     if (warning == null && hasUnknownServers()) {
       warning =
           HaproxyWarning.HAPROXY_MALFORMED.createWarning(
               "HAProxy keeps omitting the name of a server, so that server's entries are not"
-                  + " replicated. ssyncd keeps reconnecting. Set tune.peers.max-updates-at-once 50"
-                  + " in haproxy.cfg, and report this.");
+                  + " replicated. ssyncd keeps reconnecting. "
+                  + UpdateLimit.adviseOnFullBuffer(tableCount));
     }
     return new SourceStatus(
         connection != null || isReloading(),

@@ -92,6 +92,9 @@ final class PeerConnection {
   /** When the next {@link LossPoll} may start, or {@link Long#MAX_VALUE} while one is running. */
   long nextLossPollMs;
 
+  /** How many tables HAProxy had announced when its first read stalled, or 0. */
+  int stalledTables;
+
   private final Condition progress;
   private final HaproxyConfig config;
   private final PeerSocket socket;
@@ -273,7 +276,10 @@ final class PeerConnection {
     int bytes = socket.read(input);
     if (bytes > 0) {
       receivedBytes += bytes;
-      silentTicks = 0;
+      // HAProxy also sends heartbeats during a first read that never ends.
+      if (bytes > 2 * Short.BYTES || session.completedReads() > 0) {
+        silentTicks = 0;
+      }
       if (session.pausedAtMs == null) {
         session.tables.lastContactNanos = runtime.nanoTime();
       }
@@ -437,6 +443,7 @@ final class PeerConnection {
       return false;
     }
     if (++silentTicks > MAX_SILENT_TICKS) {
+      stalledTables = session.completedReads() == 0 ? session.tables.sharedNames().size() : 0;
       throw new IOException("HAProxy does not respond");
     }
     session.encoder.control(PeerProtocol.HEARTBEAT);

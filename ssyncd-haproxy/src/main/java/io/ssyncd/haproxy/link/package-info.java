@@ -49,6 +49,8 @@
  *       during its reads.
  *   <li>A full table evicts entries in the order in which they were added. ssyncd writes the least
  *       recently used entries first, and leaves out those that cannot fit.
+ *   <li>Older releases never end a read of more tables than {@code tune.peers.max-updates-at-once}.
+ *       {@code UpdateLimit} recognises that.
  *   <li>Dictionary slots above 128 and unknown key types crash 2.6 and 3.0. ssyncd uses slot 1, and
  *       repeats only HAProxy's own definitions, minus unknown data types.
  * </ul>

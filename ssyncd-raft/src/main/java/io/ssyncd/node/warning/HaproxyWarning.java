@@ -82,9 +82,11 @@ public enum HaproxyWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "Replicated entries would lead to other servers",
-      "Compare haproxy.cfg and the health checks here and on the leader.",
+      "Compare the servers and their health checks on all balancers.",
       "For three seconds, a server that entries refer to has been missing or down on this standby,"
-          + " or has had another address than on the leader. The standby is not ready.",
+          + " or has had another address than on the leader. The standby is not ready. In"
+          + " active-active mode, every balancer also reports such a server if it is missing or"
+          + " down here and works on any other. The leader stays ready.",
       "Finish the rollout of `haproxy.cfg`, or find out why the server is down here. With"
           + " `server-template`, add `srvkey addr` to the `stick-table` line. List backends whose"
           + " addresses differ on purpose in `haproxy.per-host-addresses`."),
@@ -104,7 +106,8 @@ public enum HaproxyWarning implements WarningType {
       "Reload HAProxy on that balancer, or see the cause in its status.",
       "ssyncd reads the stick rules from the files that HAProxy has loaded. On one balancer, such a"
           + " file is unreadable, or changed before the daemon connected to that HAProxy process."
-          + " A rule in an `.if` block or with an environment variable has the same effect.",
+          + " A rule in an `.if` block or with an environment variable has the same effect. The"
+          + " position of the hold is not checked in files that are unreadable or changed.",
       "Reload HAProxy if the file has changed. Start HAProxy with absolute paths that the daemon"
           + " can read. In a container, mount their directory at the same path as on the host."),
   HAPROXY_BACKEND_DOWN(
@@ -169,11 +172,36 @@ public enum HaproxyWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "This HAProxy release withholds updates",
-      "Install the newest release of this HAProxy branch.",
-      "HAProxy 3.0 before 3.0.5 and 3.2 before 3.2.8 can fail to report a change to an"
-          + " entry that a peer wrote. In active-active mode, a move or a ban then reaches the"
-          + " other balancers only after a full read.",
-      "Install the newest release of that branch. Plain peers have the same fault."),
+      "Follow the message, or install this HAProxy branch's newest release.",
+      "HAProxy 3.0 before 3.0.5 and 3.2 before 3.2.8 can fail to report a change to an entry that a"
+          + " peer wrote. In active-active mode, a move or a ban then reaches the other balancers"
+          + " only after a full read. Debian 12's 2.6.12 and other releases from before October"
+          + " 2023 replicate nothing if the `peers` section has more tables than"
+          + " `tune.peers.max-updates-at-once`, which is 200 by default.",
+      "Install the newest release of that branch, or raise that setting as the message says. Plain"
+          + " peers have the same faults."),
+  HAPROXY_HOLD_MISSING(
+      Severity.NOTICE,
+      WarningPrivacy.PRIVATE,
+      "A frontend uses replicated state before the hold",
+      "Put the hold where the message says, and reload HAProxy.",
+      "A frontend uses a replicated or summed table, a replicated map or replicated server states,"
+          + " and no effective hold precedes that use. After each reload or restart, it briefly"
+          + " ignores bans, moves clients or uses drained servers. The member stays ready.",
+      "Add or move [the hold](../guides/haproxy.md#hold-clients-until-the-tables-are-filled) as"
+          + " the message says. The rules of a named `defaults` section run before a frontend's"
+          + " own."),
+  HAPROXY_BACKENDS_DIFFER(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A backend command has not reached all balancers",
+      "Send the same backend commands to every balancer.",
+      "For five seconds, another balancer has served a backend that is unpublished or deleted"
+          + " here, or that it got from `add backend` and this one lacks. These commands of HAProxy"
+          + " 3.4 are not replicated. A member is not ready if the leader serves that backend, but"
+          + " the VIP does not move.",
+      "Repeat the commands on the other balancers, or undo them. A reload also undoes them, so"
+          + " change `haproxy.cfg` too. To exempt a backend, list it in `haproxy.ignore-health`."),
   HAPROXY_SUMS_INVALID(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

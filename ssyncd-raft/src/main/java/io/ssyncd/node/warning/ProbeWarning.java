@@ -26,8 +26,11 @@ public enum ProbeWarning implements WarningType {
       "A balancer's HTTPS certificate needs attention",
       "Install the current certificate on that balancer, and reload its proxy.",
       "An HTTPS probe received a certificate that has expired, is about to expire, is not valid"
-          + " yet, or differs from the serving balancer's. Leadership and the VIP do not move.",
-      "Install the same valid certificate on all balancers, and reload their proxies.");
+          + " yet, or is older than another balancer's. If the dates show no order, the warning"
+          + " names the balancers that differ from the serving one. Leadership and the VIP do not"
+          + " move.",
+      "Install the current certificate in the named balancer's files, and reload its proxy. A"
+          + " reload discards a certificate that only `set ssl cert` has installed.");
 
   @SuppressWarnings("ImmutableEnumChecker") // The record holds an unmodifiable list.
   private final Definition definition;
