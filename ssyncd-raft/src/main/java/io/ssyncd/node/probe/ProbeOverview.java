@@ -13,6 +13,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -142,18 +143,53 @@ public final class ProbeOverview {
     } else if (now.isBefore(certificate.notBefore())) {
       problems.add("is not valid before " + certificate.notBefore());
     }
-    all.forEach(
-        (member, other) -> {
-          Certificate served = other.certificate();
-          if (other.serving()
-              && !report.serving()
-              && other.checksum() == report.checksum()
-              && served != null
-              && !served.fingerprint().equals(certificate.fingerprint())) {
-            problems.add("differs from the one on the serving balancer " + member);
-          }
-        });
+    findDifference(certificate, report, all, now).ifPresent(problems::add);
     return problems;
+  }
+
+  /**
+   * Blames the older of two certificates, even on the serving balancer, because copying it would
+   * undo a renewal. If the dates show no order, the serving balancer is the reference.
+   */
+  private static Optional<String> findDifference(
+      Certificate own, ProbeReport report, Map<String, ProbeReport> all, Instant now) {
+    String difference = null;
+    Certificate newest = own;
+    for (Map.Entry<String, ProbeReport> member : all.entrySet()) {
+      ProbeReport other = member.getValue();
+      Certificate theirs = other.certificate();
+      if (theirs == null
+          || other.checksum() != report.checksum()
+          || theirs.fingerprint().equals(own.fingerprint())) {
+        continue;
+      }
+      if (supersedes(theirs, newest, now)) {
+        newest = theirs;
+        difference =
+            "is older than the one on %s. It expires at %s instead of %s"
+                .formatted(member.getKey(), own.notAfter(), theirs.notAfter());
+      } else if (difference == null
+          && other.serving()
+          && !report.serving()
+          && !supersedes(own, theirs, now)) {
+        difference =
+            "differs from the one on the serving balancer %s. It is valid from %s to %s, and that one from %s to %s"
+                .formatted(
+                    member.getKey(),
+                    own.notBefore(),
+                    own.notAfter(),
+                    theirs.notBefore(),
+                    theirs.notAfter());
+      }
+    }
+    return Optional.ofNullable(difference);
+  }
+
+  /** Returns whether a certificate is valid, and evidently replaces another. */
+  private static boolean supersedes(Certificate one, Certificate other, Instant now) {
+    return !now.isBefore(one.notBefore())
+        && !one.notBefore().isBefore(other.notBefore())
+        && one.notAfter().isAfter(other.notAfter());
   }
 
   private static Warning warn(ProbeWarning type, String probe, String member, String text) {

@@ -73,8 +73,8 @@ class ProbedBalancersTest {
     assumeTrue(KeepalivedProcess.isInstalled(), "keepalived is not installed");
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
     Authority authority = Authority.create(dir, "shop");
-    for (String name : List.of("current", "other")) {
-      authority.issue(name, 90, dir);
+    for (String name : List.of("current", "renewed")) {
+      authority.issue(name, name.equals("current") ? 90 : 180, dir);
       Files.writeString(
           dir.resolve(name + ".pem"),
           Files.readString(dir.resolve(name + ".crt"))
@@ -92,7 +92,7 @@ class ProbedBalancersTest {
         awaitAllPassing();
         probesDoNotFillTheTables();
         standbyWithClosedPortOrUnreachableBackendsIsNotReady();
-        standbyBoundToItsOwnAddressOrWithAnotherCertificateIsNamed();
+        standbyBoundToItsOwnAddressAndLeaderWithTheOldCertificateAreNamed();
         brokenBackendsMoveNothing();
         holderWithClosedPortHandsOver();
         healthyStandbyExplainsItsFaultState();
@@ -134,12 +134,17 @@ class ProbedBalancersTest {
     awaitAllPassing();
   }
 
-  private void standbyBoundToItsOwnAddressOrWithAnotherCertificateIsNamed() throws Exception {
+  private void standbyBoundToItsOwnAddressAndLeaderWithTheOldCertificateAreNamed()
+      throws Exception {
     String raft = first.member().raftHostAndPort();
     configure(first, "current", raft.substring(0, raft.indexOf(':'))).reload();
-    configure(second, "other", "").reload();
+    configure(second, "renewed", "").reload();
     awaitWarningOnAll("not-ready", first, "shop", "nothing listens on the VIP's port");
-    awaitWarningOnAll("probe-certificate", second, "secure", "differs from the one on the serving");
+    awaitWarningOnAll(
+        "probe-certificate",
+        leader,
+        "secure",
+        "is older than the one on " + second.member().name());
     configure(first, "current", "").reload();
     configure(second, "current", "").reload();
     awaitAllPassing();
