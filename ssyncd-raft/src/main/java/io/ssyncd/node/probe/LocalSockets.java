@@ -5,8 +5,6 @@ import io.ssyncd.node.vip.HostInterface;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InterfaceAddress;
-import java.net.NetworkInterface;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
@@ -96,18 +94,9 @@ final class LocalSockets {
 
   /** Returns whether this host has an interface on the VIP's subnet that lacks the address. */
   static boolean isOffVipNetwork(InetAddress address, InetAddress vip) throws IOException {
-    List<List<InterfaceAddress>> facingClients =
-        NetworkInterface.networkInterfaces()
-            .map(NetworkInterface::getInterfaceAddresses)
-            .filter(subnets -> contains(subnets, vip))
-            .toList();
+    List<HostInterface> facingClients =
+        HostInterface.listAll().stream().filter(each -> each.isOnSubnetOf(vip)).toList();
     return !facingClients.isEmpty()
-        && facingClients.stream().noneMatch(subnets -> contains(subnets, address));
-  }
-
-  private static boolean contains(List<InterfaceAddress> subnets, InetAddress address) {
-    return subnets.stream()
-        .map(own -> new HostInterface.Address(own.getAddress(), own.getNetworkPrefixLength()))
-        .anyMatch(own -> own.isOnSameSubnet(address));
+        && facingClients.stream().noneMatch(each -> each.isOnSubnetOf(address));
   }
 }

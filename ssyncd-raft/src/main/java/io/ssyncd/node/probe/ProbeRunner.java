@@ -187,12 +187,13 @@ public final class ProbeRunner implements AutoCloseable {
     return result;
   }
 
-  private InetAddress vipOf(Probe probe) throws IOException {
+  private InetAddress vipOf(Probe probe) throws IOException, InterruptedException {
     InetAddress vip = probe.vip().orElseThrow(() -> new IOException("promotion.vip is not set"));
     if (host.hasAddress(floatingIp == null ? vip : MasterMarker.ADDRESS)) {
       // The request would stay on this host, and bypass the network and the firewall.
       throw new IOException(self + " holds the VIP itself");
     }
+    host.prepareToProbe(vip);
     return vip;
   }
 

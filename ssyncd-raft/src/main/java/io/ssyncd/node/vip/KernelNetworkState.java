@@ -11,7 +11,6 @@ import java.net.SocketException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -19,8 +18,10 @@ import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/** Reads the state of this network namespace from the kernel. It needs no privileges. */
+/** Reads the state of this network namespace from the kernel. Reading needs no privileges. */
 final class KernelNetworkState implements VipWatch.HostNetworkState {
   /**
    * Matches a VRRP socket in /proc/net/raw and captures its local port, rx_queue, uid and inode. A
@@ -38,7 +39,10 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
   private static final LastResult<String, List<VrrpSocket>> IPV6_SOCKETS =
       new LastResult<>(table -> parseVrrpSockets(table, /* ipv6= */ true));
 
+  private static final Logger log = LoggerFactory.getLogger(KernelNetworkState.class);
+
   private final MemberRuntime runtime;
+  private final VmacNeighbours neighbours = new VmacNeighbours();
 
   KernelNetworkState(MemberRuntime runtime) {
     this.runtime = runtime;
@@ -104,22 +108,20 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
 
   @Override
   public List<HostInterface> interfaces() throws SocketException {
-    List<HostInterface> all = new ArrayList<>();
-    for (NetworkInterface each : Collections.list(NetworkInterface.getNetworkInterfaces())) {
-      List<HostInterface.Address> addresses =
-          each.getInterfaceAddresses().stream()
-              .map(own -> new HostInterface.Address(own.getAddress(), own.getNetworkPrefixLength()))
-              .toList();
-      try {
-        all.add(new HostInterface(each.getName(), each.isUp(), addresses));
-      } catch (SocketException e) {
-        // Hosts with containers delete interfaces all the time.
-        if (NetworkInterface.getByName(each.getName()) != null) {
-          throw e;
-        }
-      }
+    return HostInterface.listAll();
+  }
+
+  @Override
+  public void prepareToProbe(InetAddress vip) throws InterruptedException {
+    try {
+      neighbours.forgetPhysicalAddressOf(vip);
+    } catch (IOException e) {
+      log.info(
+          "Cannot check the ARP entry of the VIP {}: {}. With use_vmac, a probe may reach the"
+              + " previous holder.",
+          vip.getHostAddress(),
+          e.getMessage());
     }
-    return all;
   }
 
   @Override

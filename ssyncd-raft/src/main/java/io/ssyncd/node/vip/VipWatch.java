@@ -62,6 +62,9 @@ public final class VipWatch {
       return List.of();
     }
 
+    /** Makes sure that a connection to the VIP takes the clients' path. May block briefly. */
+    default void prepareToProbe(InetAddress vip) throws InterruptedException {}
+
     /** Returns empty if keepalived's configuration is not to be checked. */
     default Optional<KeepalivedDumpSource> keepalived() {
       return Optional.empty();
