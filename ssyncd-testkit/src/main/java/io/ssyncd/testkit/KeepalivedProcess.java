@@ -27,6 +27,7 @@ public final class KeepalivedProcess implements AutoCloseable {
 
   private final NetworkNamespace namespace;
   private final Path directory;
+  private Path dumpDirectory;
   private @Nullable Process process;
 
   /**
@@ -37,6 +38,12 @@ public final class KeepalivedProcess implements AutoCloseable {
   public KeepalivedProcess(NetworkNamespace namespace, Path directory) {
     this.namespace = namespace;
     this.directory = directory;
+    this.dumpDirectory = directory;
+  }
+
+  /** Takes effect at the next start. */
+  public void setDumpDirectory(Path next) {
+    dumpDirectory = next;
   }
 
   private static Optional<Path> findExecutable() {
@@ -102,7 +109,7 @@ public final class KeepalivedProcess implements AutoCloseable {
       Files.deleteIfExists(directory.resolve(VRRP_PID));
       ProcessBuilder builder = new ProcessBuilder(command);
       // Otherwise all balancers would write their dumps to the same file in /tmp.
-      builder.environment().put("TMPDIR", directory.toAbsolutePath().toString());
+      builder.environment().put("TMPDIR", dumpDirectory.toAbsolutePath().toString());
       process =
           builder
               .redirectErrorStream(true)

@@ -11,14 +11,18 @@ import io.ssyncd.node.members.ReplicaConsistencyChecker;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
+import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.table.SessionTable;
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 
 /**
  * Wires and drives the components behind {@link Cluster}. Thread-safe, unless a method says
@@ -120,11 +124,18 @@ public final class ClusterPart implements Cluster {
     vipMonitor.start();
   }
 
-  public void startPolling(BooleanSupplier isActiveActive) {
+  public void startPolling(
+      BooleanSupplier isActiveActive,
+      Supplier<List<ClientPorts>> proxies,
+      TrackFileUpdater trackFile) {
     MemberContext.Loops threads = context.threads();
     threads.vipPoller().scheduleRepeating(context.tuning().vipPollInterval(), vipMonitor::poll);
     vipMonitor.startCheckingKeepalived(
-        threads.keepalivedChecker(), members::keepalivedAgreement, isActiveActive);
+        threads.keepalivedChecker(),
+        members::keepalivedAgreement,
+        isActiveActive,
+        proxies,
+        trackFile);
     Duration interval = context.tuning().vipPollInterval().multipliedBy(2);
     threads.persistence().scheduleRepeating(interval, this::saveFreshness);
   }

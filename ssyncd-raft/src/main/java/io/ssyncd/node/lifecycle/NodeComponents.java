@@ -155,7 +155,8 @@ public final class NodeComponents {
     replication.start(commands::onCaughtUp);
     NodeThreadWatchdog watchdog = new NodeThreadWatchdog(this);
     dispatcher.startTicking(watchdog);
-    cluster.startPolling(replication.feeds()::isActiveActive);
+    cluster.startPolling(
+        replication.feeds()::isActiveActive, replication.feeds()::clientPorts, health.trackFile());
     watchdog.start();
     health.startProbes();
     reporting.start();

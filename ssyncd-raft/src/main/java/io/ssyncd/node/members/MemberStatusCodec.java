@@ -100,6 +100,9 @@ public final class MemberStatusCodec {
    */
   private static final int VRRP = 36;
 
+  /** The tag of {@link KeepalivedReport#priority} (u8), which is absent if it is 0. */
+  private static final int VRRP_PRIORITY = 45;
+
   /**
    * The maximum number of bytes that the record digests of all farms, tables and maps may occupy in
    * one status message. The limit leaves space for the configuration digests in the same message.
@@ -130,6 +133,9 @@ public final class MemberStatusCodec {
     }
     if (message.keepalived().running()) {
       putFieldHeader(to, KEEPALIVED_RUNNING, 0);
+    }
+    if (message.keepalived().priority() != 0) {
+      putFieldHeader(to, VRRP_PRIORITY, 1).put((byte) message.keepalived().priority());
     }
     if (message.stickClockAheadMs() != null) {
       putFieldHeader(to, STICK_CLOCK, 8).putLong(message.stickClockAheadMs());
@@ -354,6 +360,7 @@ public final class MemberStatusCodec {
     String keepalivedUnchecked = null;
     boolean keepalivedRunning = false;
     VrrpReport vrrp = null;
+    int vrrpPriority = 0;
     String release = null;
     List<FaultReport.Fault> faults = new ArrayList<>();
     int faultCount = 0;
@@ -403,6 +410,7 @@ public final class MemberStatusCodec {
         case KEEPALIVED_UNCHECKED -> keepalivedUnchecked = readRemainingText(body);
         case KEEPALIVED_RUNNING -> keepalivedRunning = true;
         case VRRP -> vrrp = readVrrp(body);
+        case VRRP_PRIORITY -> vrrpPriority = body.get() & 0xff;
         case RELEASE -> release = readText(body);
         case FAULT_COUNT -> faultCount = body.getInt();
         case FAULT ->
@@ -441,7 +449,8 @@ public final class MemberStatusCodec {
         readiness == null ? health.toReadiness() : readiness,
         probes,
         parts,
-        new KeepalivedReport(keepalivedSummary, keepalivedUnchecked, keepalivedRunning, vrrp),
+        new KeepalivedReport(
+            keepalivedSummary, keepalivedUnchecked, keepalivedRunning, vrrp, vrrpPriority),
         release,
         new FaultReport(faults, faultCount),
         hasRecords,

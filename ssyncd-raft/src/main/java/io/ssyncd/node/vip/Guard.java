@@ -121,7 +121,11 @@ final class Guard {
                     .findFirst()
                     .orElse(80));
     String text;
-    if (lines.isEmpty()) {
+    String ignored = verdict == null ? null : verdict.whyWeightsAreIgnored();
+    boolean lacksProxyCheck = verdict != null && !verdict.checksProxy() && !proxies.isEmpty();
+    if (ignored != null && (lines.isEmpty() || lacksProxyCheck)) {
+      text = "The guard or the proxy's check does not run: " + ignored + ".";
+    } else if (lines.isEmpty()) {
       text =
           "keepalived does not run the guard, so the site can go down while no daemon works."
               + " Install curl, iproute2 and the current /etc/keepalived/ssyncd-alive with mode"
@@ -146,7 +150,7 @@ final class Guard {
       text =
           "keepalived runs the guard, but still gives up the VIP when the process ssyncd exits. "
               + describeProcessCheck();
-    } else if (verdict != null && !verdict.checksProxy() && !proxies.isEmpty()) {
+    } else if (lacksProxyCheck) {
       text =
           "keepalived does not check the proxy, so a dead one keeps the VIP while no daemon works. "
               + ADD_PROXY_CHECK;

@@ -153,7 +153,34 @@ public record KeepalivedAgreement(List<Member> members) {
         addVrrpWarnings(member.name(), vrrp, warnings);
       }
     }
+    findPriorityGap().ifPresent(warnings::add);
     return warnings;
+  }
+
+  /** The track values decide only while no gap between priorities reaches their smallest step. */
+  private Optional<Warning> findPriorityGap() {
+    List<Member> ranked =
+        members.stream()
+            .filter(each -> each.reachable() && each.report().priority() != 0)
+            .sorted(Comparator.comparingInt(each -> each.report().priority()))
+            .toList();
+    if (ranked.isEmpty()) {
+      return Optional.empty();
+    }
+    Member low = ranked.get(0);
+    Member high = ranked.get(ranked.size() - 1);
+    int step = TrackFile.HOLDER_WITHOUT_DAEMON;
+    if (high.report().priority() - low.report().priority() < step) {
+      return Optional.empty();
+    }
+    String text =
+        "keepalived has priority %d on %s and priority %d on %s, so the VIP can go to another"
+            + " balancer than ssyncd has chosen. Use priorities from 100 to 154 that are less than"
+            + " %d apart.";
+    return Optional.of(
+        VipWarning.KEEPALIVED_PRIORITIES.createWarning(
+            text.formatted(
+                high.report().priority(), high.name(), low.report().priority(), low.name(), step)));
   }
 
   private static void addVrrpWarnings(String name, VrrpReport vrrp, List<Warning> warnings) {

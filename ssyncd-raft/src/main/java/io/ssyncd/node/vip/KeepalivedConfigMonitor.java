@@ -3,6 +3,8 @@ package io.ssyncd.node.vip;
 import io.ssyncd.log.collect.LastResult;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.peer.ClientPorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -15,13 +17,13 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a {@link KeepalivedVerdict} current. keepalived logs every dump, so this class requests one
- * only after keepalived has started or reloaded, and once an hour. One thread polls, and blocks
- * while it waits for a dump. Any thread may read the results.
+ * Keeps a {@link KeepalivedVerdict} current. A dump interrupts keepalived, so this class requests
+ * only one for each configuration that keepalived loads. One thread polls, and blocks while it
+ * waits for a dump. Any thread may read the results.
  */
 final class KeepalivedConfigMonitor {
   static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
-  private static final Duration REFRESH_INTERVAL = Duration.ofHours(1);
+  private static final Duration MAX_RETRY_PAUSE = Duration.ofHours(1);
   private static final int RETRY_BACKOFF_FACTOR = 4;
   private static final Logger log = LoggerFactory.getLogger(KeepalivedConfigMonitor.class);
 
@@ -40,9 +42,13 @@ final class KeepalivedConfigMonitor {
 
   private volatile @Nullable KeepalivedVerdict verdict;
   private volatile @Nullable String uncheckedReason;
+  private volatile boolean inStartupDelay;
 
   private record Evidence(
-      KeepalivedDump dump, List<HostInterface> interfaces, List<String> trackFilePaths) {}
+      KeepalivedDump dump,
+      List<HostInterface> interfaces,
+      List<ClientPorts> proxies,
+      List<String> trackFilePaths) {}
 
   KeepalivedConfigMonitor(
       NodeConfig.Promotion settings,
@@ -57,12 +63,30 @@ final class KeepalivedConfigMonitor {
         new LastResult<>(
             seen ->
                 KeepalivedVerdict.of(
-                    seen.dump(), settings, seen.interfaces(), seen.trackFilePaths()::contains));
+                    seen.dump(),
+                    settings,
+                    seen.interfaces(),
+                    seen.proxies(),
+                    seen.trackFilePaths()::contains));
   }
 
   /** Returns null if no dump is available. A stopped keepalived keeps its last verdict. */
   @Nullable KeepalivedVerdict verdict() {
     return verdict;
+  }
+
+  /** Returns ready if no dump is available. */
+  Readiness readiness() {
+    KeepalivedVerdict last = verdict;
+    if (last == null) {
+      return Readiness.READY;
+    }
+    return inStartupDelay
+        ? last.readiness()
+            .worseOf(
+                Readiness.unavailable(
+                    "keepalived takes no VIP until its vrrp_startup_delay has passed"))
+        : last.readiness();
   }
 
   /** Only the polling thread may call this. */
@@ -82,17 +106,23 @@ final class KeepalivedConfigMonitor {
     KeepalivedVerdict last = verdict;
     return last == null
         ? new KeepalivedReport(null, uncheckedReason, running)
-        : new KeepalivedReport(last.summary(), null, running);
+        : new KeepalivedReport(
+            last.summary(),
+            null,
+            running,
+            null,
+            settings.drawsAddress() ? last.lowestPriority() : 0);
   }
 
-  void poll(long nowNanos) {
+  void poll(long nowNanos, List<ClientPorts> proxies) {
     try {
       refreshDumpIfDue(nowNanos);
+      inStartupDelay = dump != null && nowNanos - requestedNanos < dump.startupDelay().toNanos();
       // The host's addresses can change while keepalived's configuration does not.
       verdict =
           dump == null
               ? null
-              : verdicts.of(new Evidence(dump, host.interfaces(), trackFilePaths()));
+              : verdicts.of(new Evidence(dump, host.interfaces(), proxies, trackFilePaths()));
     } catch (IOException e) {
       if (dumpIsCurrent) {
         log.debug("Cannot repeat the check of keepalived. Its last result still applies.", e);
@@ -125,22 +155,19 @@ final class KeepalivedConfigMonitor {
       sockets = open;
       dumpIsCurrent = false;
       pauseNanos = 0;
-    } else if (nowNanos - requestedNanos < pauseNanos) {
+    } else if (dumpIsCurrent || nowNanos - requestedNanos < pauseNanos) {
       return;
     }
     requestedNanos = nowNanos;
     pauseNanos =
         Math.min(
             Math.max(POLL_INTERVAL.toNanos(), pauseNanos * RETRY_BACKOFF_FACTOR),
-            REFRESH_INTERVAL.toNanos());
+            MAX_RETRY_PAUSE.toNanos());
     List<Path> shared = sharedDirectories();
     dump = source.requestDump(shared.isEmpty() ? List.of(dataDirectory) : shared);
-    if (!dumpIsCurrent) {
-      log.info("Read the configuration that keepalived has loaded.");
-    }
+    log.info("Read the configuration that keepalived has loaded.");
     dumpIsCurrent = true;
     uncheckedReason = null;
-    pauseNanos = REFRESH_INTERVAL.toNanos();
   }
 
   private List<Path> sharedDirectories() {

@@ -3,6 +3,7 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.vip.VrrpAdvertisement.Channel;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -12,6 +13,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The configuration that keepalived has loaded, parsed from its file {@code keepalived.data}. That
@@ -19,8 +21,13 @@ import java.util.regex.Pattern;
  * from it than the fields below.
  *
  * @param links the network interfaces that keepalived sees, which identify its network namespace
+ * @param startupDelay for how long after the dump {@code vrrp_startup_delay} may still keep every
+ *     instance from becoming MASTER
  */
-public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
+public record KeepalivedDump(List<Instance> instances, Set<Link> links, Duration startupDelay) {
+  /** The priority of an address owner (RFC 5798, section 5.2.4). */
+  static final int OWNER_PRIORITY = 255;
+
   private static final String INTERFACES = "------< Interfaces >------";
   private static final String TRACK_FILES = "------< VRRP Track files >------";
   private static final Pattern ADDRESS =
@@ -41,8 +48,12 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
    * @param needsDaemon whether it tracks the daemon's process with a weight that defeats the {@link
    *     Guard}
    * @param checksProxy whether it tracks a script or a process that does not only check the daemon
-   * @param ignoresMaintenanceFile whether its scripts request {@code /ready} but none looks for the
-   *     file of maintenance mode, as in the active-active example of release 1.2.0
+   * @param requestsReady whether one of its scripts requests {@code /ready}
+   * @param checksMaintenanceFile whether one of its scripts looks for the file of maintenance mode
+   * @param inUnweightedGroup whether its sync group lacks {@code sync_group_tracking_weight}
+   * @param dropsPackets whether keepalived's firewall rules drop the packets to its addresses
+   * @param strict whether {@code vrrp_strict} or {@code strict_mode} applies
+   * @param trackedDevices the interfaces whose failure causes FAULT, apart from those of addresses
    * @param source the address from which it advertises; empty if its interface has none yet
    */
   record Instance(
@@ -59,7 +70,21 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
       boolean hasWeightedChecks,
       boolean needsDaemon,
       boolean checksProxy,
-      boolean ignoresMaintenanceFile) {
+      boolean requestsReady,
+      boolean checksMaintenanceFile,
+      boolean inUnweightedGroup,
+      boolean dropsPackets,
+      boolean strict,
+      Set<String> trackedDevices) {
+    /** The active-active example of release 1.2.0 has this flaw. */
+    boolean ignoresMaintenanceFile() {
+      return requestsReady && !checksMaintenanceFile;
+    }
+
+    boolean movesWith(Instance other) {
+      return syncGroup.isEmpty() ? equals(other) : syncGroup.equals(other.syncGroup);
+    }
+
     int routerId() {
       return channel.routerId();
     }
@@ -73,7 +98,8 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
   record VirtualAddress(InetAddress ip, int prefixLength, String device, String baseDevice) {}
 
   /**
-   * @param weight negated if the configuration says {@code reverse}
+   * @param weight negative if the configuration says {@code reverse}. With 0, every value except 0
+   *     causes FAULT.
    * @param value the number in the file at the time of the dump
    */
   record TrackedFile(String path, int weight, long value) {}
@@ -92,6 +118,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
     List<Block> blocks = split(text.substring(0, text.lastIndexOf('\n')));
     List<Instance> instances = new ArrayList<>();
     Set<Link> links = new HashSet<>();
+    Duration startupDelay;
     try {
       for (Block block : blocks) {
         Map<String, String> values = block.values();
@@ -102,12 +129,18 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
           links.add(new Link(block.require("Name"), index, block.require("MAC")));
         }
       }
+      String seconds = findGlobal(blocks, "vrrp_startup_delay").orElse("0");
+      startupDelay = Duration.ofMillis(Math.round(Double.parseDouble(seconds) * 1_000));
     } catch (IllegalArgumentException | UnknownHostException unknownFormat) {
       return Optional.empty();
     }
     return instances.isEmpty()
         ? Optional.empty()
-        : Optional.of(new KeepalivedDump(List.copyOf(instances), Set.copyOf(links)));
+        : Optional.of(new KeepalivedDump(List.copyOf(instances), Set.copyOf(links), startupDelay));
+  }
+
+  private static Optional<String> findGlobal(List<Block> all, String key) {
+    return all.stream().flatMap(block -> Stream.ofNullable(block.values().get(key))).findFirst();
   }
 
   private static Instance parseInstance(Block block, List<Block> all) throws UnknownHostException {
@@ -155,18 +188,32 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
                       || (tracked.values().containsKey("Process") && !isDaemon);
           if (tracked.section().equals(TRACK_FILES)) {
             long value = Long.parseLong(tracked.require("Status"));
-            files.add(new TrackedFile(tracked.require("File"), weight, value));
+            boolean onlyReversed = weight == 0 && tracker.group(3) != null;
+            files.add(new TrackedFile(tracked.require("File"), onlyReversed ? -1 : weight, value));
           }
         }
       }
     }
     Map<String, String> values = block.values();
+    String groupName = values.getOrDefault("Sync group", "");
+    Optional<Block> group =
+        all.stream()
+            .filter(
+                each ->
+                    each.values().getOrDefault("VRRP Sync Group", "").startsWith(groupName + ", "))
+            .findFirst();
+    int priority = Integer.parseInt(block.require("Priority"));
+    // A keepalived that was built without a firewall library cannot drop packets.
+    boolean hasFirewall =
+        findGlobal(all, "nftables table name")
+            .or(() -> findGlobal(all, "Iptables input chain"))
+            .isPresent();
     return new Instance(
         name,
-        values.getOrDefault("Sync group", ""),
+        groupName,
         parseChannel(block),
         parseLeadingAddress(values.getOrDefault("Using src_ip", "")),
-        Integer.parseInt(block.require("Priority")),
+        priority,
         !values.getOrDefault("Number of config faults", "0").equals("0"),
         !block.require("Preempt").equals("disabled"),
         Double.parseDouble(values.getOrDefault("Preempt delay", "0").split(" ", 2)[0]),
@@ -175,7 +222,25 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
         weighted,
         needsDaemon,
         checksProxy,
-        commands.contains("/ready") && !commands.contains("/out-of-service"));
+        commands.contains("/ready"),
+        commands.contains("/out-of-service"),
+        group.filter(each -> !each.has("sync group tracking weight set")).isPresent(),
+        hasFirewall && priority != OWNER_PRIORITY && "disabled".equals(values.get("Accept")),
+        block.has("Enforcing strict VRRP compliance"),
+        parseTrackedDevices(block, group));
+  }
+
+  private static Set<String> parseTrackedDevices(Block instance, Optional<Block> group) {
+    Set<String> devices = new HashSet<>();
+    Matcher own = DEVICES.matcher(instance.values().getOrDefault("Interface", ""));
+    if (own.matches() && !instance.has("VRRP interface tracking disabled")) {
+      devices.add(own.group(own.group(2) == null ? 1 : 2));
+    }
+    Stream.concat(Stream.of(instance), group.stream())
+        .flatMap(each -> each.itemsOf("Tracked interfaces").stream())
+        .filter(line -> line.endsWith(" weight 0"))
+        .forEach(line -> devices.add(line.split(" ", 2)[0]));
+    return Set.copyOf(devices);
   }
 
   private static Channel parseChannel(Block block) throws UnknownHostException {
@@ -219,6 +284,11 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
   private record Block(String section, Map<String, String> values, List<Item> items) {
     record Item(String heading, String text) {}
 
+    /** Returns whether the block has this line, which is a statement without a value. */
+    boolean has(String line) {
+      return values.containsKey(line);
+    }
+
     String require(String key) {
       String value = values.get(key);
       if (value == null) {
@@ -251,9 +321,7 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links) {
       }
       heading = line.strip();
       String[] pair = heading.replace("Multicast address ", "Multicast address = ").split(" = ", 2);
-      if (pair.length == 2) {
-        block.values().put(pair[0], pair[1]);
-      }
+      block.values().put(pair[0], pair.length == 2 ? pair[1] : "");
     }
     return blocks;
   }

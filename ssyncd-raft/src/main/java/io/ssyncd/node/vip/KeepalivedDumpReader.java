@@ -11,6 +11,7 @@ import io.ssyncd.node.vip.KeepalivedDump.Link;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.NetworkInterface;
+import java.net.SocketException;
 import java.nio.file.DirectoryIteratorException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -45,6 +46,10 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   private static final Path PROC = Path.of("/proc");
   private static final Path SELF = PROC.resolve("self");
   private static final Path TMP = Path.of("/tmp");
+
+  /** The {@code TMPDIR} that deploy/systemd/keepalived.conf sets. It is in memory. */
+  private static final Path SHIPPED_TMPDIR = Path.of("/run/ssyncd");
+
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(25);
   private static final int MAX_DUMP_BYTES = 8 << 20;
@@ -105,9 +110,11 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
     List<KeepalivedProcess> all = findProcesses();
     Set<Link> links = readLinks();
     List<KeepalivedDump.Instance> instances = new ArrayList<>();
+    Duration startupDelay = Duration.ZERO;
     for (Path process : findMainProcesses(all)) {
       Set<Path> directories = findDumpDirectories(process);
       directories.addAll(extraDirectories);
+      DumpDirectoryCheck.awaitQuickWrites(runtime, directories.iterator().next());
       Map<Path, Map<String, Object>> before = listDumps(directories);
       List<Path> children =
           all.stream()
@@ -115,10 +122,18 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
               .map(KeepalivedProcess::directory)
               .filter(child -> !hasDied(child))
               .toList();
+      if (children.isEmpty()) {
+        // The check of the directory can take long enough for the process ID to be reused.
+        throw new IOException("keepalived has exited");
+      }
       signal(process);
       try {
-        instances.addAll(
-            awaitDump(runtime, directories, before, links, instances, TIMEOUT).instances());
+        KeepalivedDump dump = awaitDump(runtime, directories, before, links, instances, TIMEOUT);
+        instances.addAll(dump.instances());
+        for (Path child : dump.startupDelay().isZero() ? List.<Path>of() : children) {
+          Duration left = dump.startupDelay().minus(ageOf(child));
+          startupDelay = Collections.max(List.of(startupDelay, left));
+        }
       } catch (IOException e) {
         stopDumpsIfAnyDied(process, children, crashMark);
         throw e;
@@ -126,7 +141,15 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
       runtime.sleep(CRASH_WAIT);
       stopDumpsIfAnyDied(process, children, crashMark);
     }
-    return new KeepalivedDump(List.copyOf(instances), links);
+    return new KeepalivedDump(List.copyOf(instances), links, startupDelay);
+  }
+
+  /** The start time is field 22 of stat, in hundredths of a second of uptime (proc(5)). */
+  private static Duration ageOf(Path process) throws IOException {
+    String stat = read(process.resolve("stat"));
+    long started = Long.parseLong(stat.substring(stat.lastIndexOf(") ") + 2).split(" ", -1)[19]);
+    double uptime = Double.parseDouble(read(PROC.resolve("uptime")).split(" ", 2)[0]);
+    return Duration.ofMillis(Math.round(uptime * 1_000) - started * 10);
   }
 
   /**
@@ -240,6 +263,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
     }
   }
 
+  /** The first directory is the one that keepalived uses, or else the one that may be on a disk. */
   private static Set<Path> findDumpDirectories(Path process) throws IOException {
     Set<Path> directories = new LinkedHashSet<>();
     try {
@@ -257,6 +281,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
         directories.add(privateTmp.resolve("tmp"));
       }
     }
+    directories.add(SHIPPED_TMPDIR);
     return directories;
   }
 
@@ -331,10 +356,14 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   private static Set<Link> readLinks() throws IOException {
     Set<Link> links = new HashSet<>();
     for (NetworkInterface each : Collections.list(NetworkInterface.getNetworkInterfaces())) {
-      byte[] mac = each.getHardwareAddress();
-      if (mac != null) {
-        links.add(
-            new Link(each.getName(), each.getIndex(), HexFormat.ofDelimiter(":").formatHex(mac)));
+      try {
+        byte[] mac = each.getHardwareAddress();
+        if (mac != null) {
+          links.add(
+              new Link(each.getName(), each.getIndex(), HexFormat.ofDelimiter(":").formatHex(mac)));
+        }
+      } catch (SocketException e) {
+        log.trace("Skipping {}, which is a label or was deleted.", each.getName(), e);
       }
     }
     links.removeIf(link -> link.mac().startsWith(VMAC_PREFIX));

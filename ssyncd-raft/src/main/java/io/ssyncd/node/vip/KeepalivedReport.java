@@ -10,22 +10,25 @@ import org.jspecify.annotations.Nullable;
  * @param uncheckedReason why keepalived's dump is unavailable, or null
  * @param running whether the member is configured for a VIP and has a running keepalived
  * @param vrrp null if keepalived is not running, or the member runs a release before 1.3.0
+ * @param priority the configured VRRP priority if the VIP follows the leader; 0 if it does not, or
+ *     if the priority is unknown, as for a member before release 2.0.0
  */
 public record KeepalivedReport(
     @Nullable String summary,
     @Nullable String uncheckedReason,
     boolean running,
-    @Nullable VrrpReport vrrp) {
+    @Nullable VrrpReport vrrp,
+    int priority) {
   /** The report of a member that does not use keepalived, or runs a release before 1.2.0. */
   public static final KeepalivedReport NONE =
       new KeepalivedReport(null, null, /* running= */ false);
 
   public KeepalivedReport(
       @Nullable String summary, @Nullable String uncheckedReason, boolean running) {
-    this(summary, uncheckedReason, running, null);
+    this(summary, uncheckedReason, running, null, 0);
   }
 
   KeepalivedReport with(@Nullable VrrpReport received) {
-    return new KeepalivedReport(summary, uncheckedReason, running, received);
+    return new KeepalivedReport(summary, uncheckedReason, running, received, priority);
   }
 }

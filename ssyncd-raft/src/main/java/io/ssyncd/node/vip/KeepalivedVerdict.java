@@ -5,12 +5,14 @@ import static java.util.stream.Collectors.toSet;
 
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.vip.KeepalivedDump.Instance;
 import io.ssyncd.node.vip.KeepalivedDump.TrackedFile;
 import io.ssyncd.node.vip.KeepalivedDump.VirtualAddress;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,9 @@ import org.jspecify.annotations.Nullable;
  *     null if there is a finding, because a faulty member must not outvote the others
  * @param needsDaemon whether one of those instances gives up the VIP when the daemon exits
  * @param checksProxy whether each of them has a check that may be the proxy's
+ * @param whyWeightsAreIgnored the line because of which one of them drops its weighted checks, with
+ *     the remedy; null if there is none
+ * @param trackFileIsUnweighted whether every value except 0 in the track file causes FAULT
  */
 record KeepalivedVerdict(
     Readiness readiness,
@@ -44,7 +49,9 @@ record KeepalivedVerdict(
     int lowestPriority,
     @Nullable String summary,
     boolean needsDaemon,
-    boolean checksProxy) {
+    boolean checksProxy,
+    @Nullable String whyWeightsAreIgnored,
+    boolean trackFileIsUnweighted) {
 
   /** A subnet with a shorter prefix is so wide that a routed VIP can lie in it by chance. */
   private static final int MIN_TELLING_PREFIX = 16;
@@ -58,14 +65,16 @@ record KeepalivedVerdict(
       KeepalivedDump dump,
       NodeConfig.Promotion settings,
       List<HostInterface> host,
+      List<ClientPorts> proxies,
       Predicate<String> isTrackFile) {
-    return new Judge(dump.instances(), settings, host, isTrackFile).judge();
+    return new Judge(dump.instances(), settings, host, proxies, isTrackFile).judge();
   }
 
   private record Judge(
       List<Instance> all,
       NodeConfig.Promotion settings,
       List<HostInterface> host,
+      List<ClientPorts> proxies,
       Predicate<String> isTrackFile) {
 
     KeepalivedVerdict judge() {
@@ -74,7 +83,10 @@ record KeepalivedVerdict(
       for (Instance instance : relevant) {
         Readiness own = checkInstance(instance);
         List<VirtualAddress> vips = vipsOf(instance);
-        vips.forEach(vip -> results.add(checkInterface(vip).worseOf(own)));
+        for (VirtualAddress vip : vips) {
+          Readiness accepts = KeepalivedLines.checkAcceptMode(instance, vip, proxies);
+          results.add(checkInterface(vip).worseOf(accepts).worseOf(own));
+        }
         if (vips.isEmpty()) {
           results.add(own);
         }
@@ -99,21 +111,24 @@ record KeepalivedVerdict(
           relevant.stream().mapToInt(Instance::priority).min().orElse(0),
           worst.isProblem() ? null : summarize(relevant),
           relevant.stream().anyMatch(Instance::needsDaemon),
-          relevant.stream().allMatch(Instance::checksProxy));
+          relevant.stream().allMatch(Instance::checksProxy),
+          relevant.stream()
+              .flatMap(each -> KeepalivedLines.findWhyWeightsAreIgnored(each, all).stream())
+              .findFirst()
+              .orElse(null),
+          needsTrackFile()
+              && relevant.stream()
+                  .flatMap(each -> ownFiles(each).stream())
+                  .anyMatch(file -> file.weight() == 0));
     }
 
     /** Without {@code promotion.vip}, an instance outside the sync group may be unrelated. */
     private Set<String> devicesNeededBy(Instance instance, List<Instance> relevant) {
       return relevant.stream()
-          .filter(each -> !settings.vip().isEmpty() || moveTogether(instance, each))
+          .filter(each -> !settings.vip().isEmpty() || instance.movesWith(each))
           .flatMap(each -> vipsOf(each).stream())
           .map(VirtualAddress::baseDevice)
           .collect(toSet());
-    }
-
-    private static boolean moveTogether(Instance one, Instance other) {
-      String group = one.syncGroup();
-      return group.isEmpty() ? other.equals(one) : other.syncGroup().equals(group);
     }
 
     /** Returns the instances that move ssyncd's VIPs. Other instances are not judged. */
@@ -192,30 +207,62 @@ record KeepalivedVerdict(
     }
 
     private Readiness checkInstance(Instance instance) {
-      String subject = "keepalived's instance " + instance.name();
+      String subject = KeepalivedLines.subjectOf(instance);
       if (instance.disabled()) {
         return Readiness.unavailable(
             subject
                 + " stays in FAULT because of a configuration error that keepalived has logged");
       }
-      return checkTrackFile(instance, subject).worseOf(checkPreemption(instance, subject));
+      return checkTrackFile(instance, subject)
+          .worseOf(checkPreemption(instance, subject))
+          .worseOf(checkTrackedDevices(instance, subject));
+    }
+
+    /**
+     * The strict gate hides this FAULT on a standby. The VIP's own interfaces are left to {@link
+     * KeepalivedHealthProbe}.
+     */
+    private Readiness checkTrackedDevices(Instance instance, String subject) {
+      Set<String> ofVips = devicesNeededBy(instance, List.of(instance));
+      List<Instance> group = all.stream().filter(instance::movesWith).toList();
+      return host.stream()
+          .filter(each -> !each.up() && !ofVips.contains(each.name()))
+          .map(HostInterface::name)
+          .filter(name -> group.stream().anyMatch(each -> each.trackedDevices().contains(name)))
+          .findFirst()
+          .map(name -> subject + " stays in FAULT because it tracks " + name + ", which is down")
+          .map(Readiness::unavailable)
+          .orElse(Readiness.READY);
+    }
+
+    /** If leadership follows the VIP, the track file may serve only to name the heartbeat file. */
+    private boolean needsTrackFile() {
+      return settings.trackFile().isPresent()
+          && (settings.drawsAddress() || settings.gate() == NodeConfig.Gate.STRICT);
     }
 
     private Readiness checkTrackFile(Instance instance, String subject) {
-      // If leadership follows the VIP, the track file may serve only to name the heartbeat file.
-      if (settings.trackFile().isEmpty()
-          || (!settings.drawsAddress() && settings.gate() != NodeConfig.Gate.STRICT)) {
+      if (!needsTrackFile()) {
         return Readiness.READY;
       }
-      String expected = settings.trackFile().get() + " (promotion.track-file)";
+      String expected = settings.trackFile().orElseThrow() + " (promotion.track-file)";
+      String needsWeight = subject + " must track " + expected + " with weight 1";
+      Optional<String> ignored = KeepalivedLines.findWhyWeightsAreIgnored(instance, all);
       List<TrackedFile> own = ownFiles(instance);
-      if (own.stream().anyMatch(file -> file.weight() <= 0)) {
-        return Readiness.unavailable(subject + " must track " + expected + " with weight 1");
+      if (own.stream().anyMatch(file -> file.weight() < 0)) {
+        return Readiness.unavailable(needsWeight);
+      }
+      // The host still serves; see TrackFile.valueWithoutWeight.
+      if (own.stream().anyMatch(file -> file.weight() == 0)) {
+        return Readiness.notReady(ignored.orElse(needsWeight));
       }
       if (!own.isEmpty()) {
-        return Readiness.READY;
+        return checkGroupFollowsFile(instance, expected);
       }
       List<TrackedFile> others = instance.trackedFiles();
+      if (others.isEmpty() && ignored.isPresent()) {
+        return Readiness.notReady(ignored.get());
+      }
       if (others.isEmpty()) {
         return Readiness.notReady(
             subject
@@ -230,10 +277,29 @@ record KeepalivedVerdict(
           : Readiness.notReady(reason);
     }
 
-    /** The instances of a sync group move together, so one of them can track the file for all. */
+    /** A group shares FAULT, but preempts only if each of its instances has the higher priority. */
+    private Readiness checkGroupFollowsFile(Instance instance, String expected) {
+      return all.stream()
+          .filter(each -> settings.gate() != NodeConfig.Gate.STRICT && instance.movesWith(each))
+          .filter(
+              each -> each.trackedFiles().stream().map(TrackedFile::path).noneMatch(isTrackFile))
+          .findFirst()
+          .map(
+              each ->
+                  Readiness.notReady(
+                      KeepalivedLines.subjectOf(each)
+                          + " does not track "
+                          + expected
+                          + ", so its group would not follow the leader; move track_file into"
+                          + " vrrp_sync_group "
+                          + each.syncGroup()))
+          .orElse(Readiness.READY);
+    }
+
+    /** Includes what the other instances of its sync group track. */
     private List<TrackedFile> ownFiles(Instance instance) {
       return all.stream()
-          .filter(each -> moveTogether(instance, each))
+          .filter(instance::movesWith)
           .flatMap(each -> each.trackedFiles().stream())
           .filter(file -> isTrackFile.test(file.path()))
           .toList();
@@ -245,12 +311,14 @@ record KeepalivedVerdict(
         return Readiness.notReady(
             subject
                 + " has nopreempt, so it would leave the VIP on a balancer whose priority has"
-                + " dropped");
+                + " dropped; remove that line");
       }
       if (settings.drawsAddress()
           && instance.preemptDelaySeconds() > Readiness.MAX_DELAY.toSeconds()) {
         return Readiness.notReady(
-            subject + " has a preempt_delay, so the VIP would follow the leader late");
+            subject
+                + " has a preempt_delay, so the VIP would follow the leader late; remove that"
+                + " line");
       }
       return Readiness.READY;
     }

@@ -3,6 +3,7 @@ package io.ssyncd.node.vip;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.VipWarning;
@@ -45,11 +46,12 @@ public final class LocalVipMonitor implements AutoCloseable {
   private final @Nullable KeepalivedHealthProbe keepalivedProbe;
   private final @Nullable KeepalivedConfigMonitor keepalivedConfig;
 
-  /** Reads the instances if no setting names a VIP. Its verdict never affects readiness. */
+  /** Reads the instances if no setting names a VIP. Its verdict does not apply. */
   private final @Nullable KeepalivedConfigMonitor activeActiveConfig;
 
   private volatile boolean activeActive;
   private volatile boolean ignoresMaintenanceFile;
+  private volatile Readiness activeActiveFinding = Readiness.READY;
   private final VrrpMonitor vrrp;
   private final String self;
   private final VipIneligibilityDetector refusal;
@@ -119,7 +121,11 @@ public final class LocalVipMonitor implements AutoCloseable {
    * @param loop a thread that may block for seconds
    */
   public void startCheckingKeepalived(
-      NodeLoop loop, Supplier<KeepalivedAgreement> members, BooleanSupplier isActiveActive) {
+      NodeLoop loop,
+      Supplier<KeepalivedAgreement> members,
+      BooleanSupplier isActiveActive,
+      Supplier<List<ClientPorts>> proxies,
+      TrackFileUpdater trackFile) {
     KeepalivedConfigMonitor dumps = activeActiveConfig;
     if (dumps != null) {
       loop.scheduleRepeating(
@@ -127,7 +133,9 @@ public final class LocalVipMonitor implements AutoCloseable {
           () -> {
             activeActive = isActiveActive.getAsBoolean();
             if (activeActive) {
-              dumps.poll(runtime.nanoTime());
+              List<ClientPorts> ports = proxies.get();
+              dumps.poll(runtime.nanoTime(), ports);
+              activeActiveFinding = KeepalivedLines.checkActiveActive(dumps.allInstances(), ports);
               ignoresMaintenanceFile =
                   dumps.allInstances().stream()
                       .anyMatch(KeepalivedDump.Instance::ignoresMaintenanceFile);
@@ -148,7 +156,11 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
     if (monitor != null) {
       loop.scheduleRepeating(
-          KeepalivedConfigMonitor.POLL_INTERVAL, () -> monitor.poll(runtime.nanoTime()));
+          KeepalivedConfigMonitor.POLL_INTERVAL,
+          () -> {
+            monitor.poll(runtime.nanoTime(), proxies.get());
+            trackFile.setUnweighted(isTrackFileUnweighted());
+          });
     }
   }
 
@@ -161,7 +173,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     }
     boolean running = keepalivedProbe != null && keepalivedProbe.isRunning();
     return keepalivedConfig == null
-        ? new KeepalivedReport(null, null, running, vrrp.report())
+        ? new KeepalivedReport(null, null, running, vrrp.report(), 0)
         : keepalivedConfig.report(running).with(vrrp.report());
   }
 
@@ -171,8 +183,16 @@ public final class LocalVipMonitor implements AutoCloseable {
 
   /** Returns the finding from keepalived's dump, or ready if there is no dump. Thread-safe. */
   public Readiness readinessOfKeepalivedConfig() {
+    if (keepalivedConfig != null) {
+      return keepalivedConfig.readiness();
+    }
+    return activeActive ? activeActiveFinding : Readiness.READY;
+  }
+
+  /** Returns whether keepalived takes every track value except 0 for FAULT. Thread-safe. */
+  private boolean isTrackFileUnweighted() {
     KeepalivedVerdict verdict = keepalivedVerdict();
-    return verdict == null ? Readiness.READY : verdict.readiness();
+    return verdict != null && verdict.trackFileIsUnweighted();
   }
 
   boolean observesRunningKeepalived() {
@@ -210,7 +230,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     KeepalivedVerdict verdict = keepalivedVerdict();
     String reason =
         refusal.findVipIneligibilityReason(
-            trackFileValue,
+            isTrackFileUnweighted() ? TrackFile.valueWithoutWeight(trackFileValue) : trackFileValue,
             verdict == null ? 0 : verdict.lowestPriority(),
             obstacle,
             runtime.nanoTime());

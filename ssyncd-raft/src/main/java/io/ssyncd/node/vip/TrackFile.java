@@ -115,6 +115,14 @@ public final class TrackFile {
     return value == FORCE_FAULT ? FORCE_FAULT : holdsVip ? HOLDER_WITHOUT_DAEMON : LAST_RESORT;
   }
 
+  /**
+   * Translates a value for a keepalived that tracks the file with weight 0, as it does in a plain
+   * sync group. Every value except 0 then causes FAULT, so {@link #READY} would take the site down.
+   */
+  static int valueWithoutWeight(int value) {
+    return value <= CANNOT_SERVE_ALL ? FORCE_FAULT : 0;
+  }
+
   public @Nullable Warning warning() {
     Long since = writingSince;
     if (since != null && runtime.nanoTime() - since >= WRITE_HANG_THRESHOLD.toNanos()) {

@@ -45,6 +45,7 @@ public final class TrackFileUpdater {
   private final AtomicBoolean heartbeatQueued = new AtomicBoolean();
 
   private final AtomicBoolean holdsVip = new AtomicBoolean();
+  private final AtomicBoolean unweighted = new AtomicBoolean();
   private volatile boolean closed;
 
   public TrackFileUpdater(
@@ -77,7 +78,7 @@ public final class TrackFileUpdater {
         config
             .promotion()
             .trackFile()
-            .map(path -> new TrackFile(runtime, files, path, afterExit))
+            .map(path -> new TrackFile(runtime, files, path, () -> translate(afterExit.getAsInt())))
             .orElse(null);
   }
 
@@ -108,6 +109,13 @@ public final class TrackFileUpdater {
   public void set(int next, boolean vipIsHere) {
     boolean vipMoved = holdsVip.getAndSet(vipIsHere) != vipIsHere;
     if (file != null && (value.getAndSet(next) != next || vipMoved)) {
+      writer.execute(this::write);
+    }
+  }
+
+  /** Records whether keepalived ignores the file's weight. Does not block. */
+  void setUnweighted(boolean next) {
+    if (unweighted.getAndSet(next) != next) {
       writer.execute(this::write);
     }
   }
@@ -165,8 +173,12 @@ public final class TrackFileUpdater {
 
   private void write() {
     if (file != null && !closed && !isLeftToGuard()) {
-      file.write(value.get());
+      file.write(translate(value.get()));
     }
+  }
+
+  private int translate(int weighted) {
+    return unweighted.get() ? TrackFile.valueWithoutWeight(weighted) : weighted;
   }
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */

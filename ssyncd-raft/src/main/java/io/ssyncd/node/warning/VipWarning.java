@@ -64,6 +64,14 @@ public enum VipWarning implements WarningType {
           + " leader and holds the VIP.",
       "Use the same router ID and addresses on all balancers, and reload keepalived. Interface"
           + " names may differ."),
+  KEEPALIVED_PRIORITIES(
+      Severity.NOTICE,
+      WarningPrivacy.PUBLIC,
+      "keepalived's priorities are too far apart",
+      "Change priority in keepalived.conf, and reload keepalived.",
+      "The VIP follows the leader, but two balancers' VRRP priorities differ by 12 or more. That"
+          + " difference can outweigh the [track values](../guides/keepalived.md#the-track-file).",
+      "Use priorities from 100 to 154 that are less than 12 apart."),
   KEEPALIVED_UNCHECKED(
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,

@@ -10,6 +10,26 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class KeepalivedAgreementTest {
+  @ParameterizedTest
+  @CsvSource({"100, 111, false", "100, 112, true", "0, 150, false", "100, 200, true"})
+  void namesPrioritiesThatCanOutweighTheTrackValues(int low, int high, boolean named) {
+    List<Member> members = new ArrayList<>();
+    for (int priority : List.of(high, low)) {
+      var report = new KeepalivedReport("same", null, /* running= */ true, null, priority);
+      members.add(
+          new Member(
+              "lb" + members.size(),
+              "host:7777",
+              report,
+              /* reachable= */ true,
+              /* holdsVip= */ false,
+              /* leads= */ false));
+    }
+    assertThat(new KeepalivedAgreement(members).warnings())
+        .hasSize(named ? 1 : 0)
+        .allMatch(each -> each.text().contains(high + " on lb0 and priority " + low + " on lb1"));
+  }
+
   /**
    * @param cluster describes the members a, b and so on. A digit is the member's configuration, and
    *     "?" means that it reports none. L marks the leader, V a VIP holder and U an unreachable

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -28,19 +29,17 @@ class KeepalivedConfigMonitorTest {
 
   private void pollFor(int duration) {
     for (int i = 0; i < duration; i++) {
-      monitor.poll(TimeUnit.SECONDS.toNanos(seconds++));
+      monitor.poll(TimeUnit.SECONDS.toNanos(seconds++), List.of());
     }
   }
 
   @Test
-  void requestsADumpAfterEachReloadAndOnceAnHour() {
+  void requestsADumpOnlyAfterAReload() {
     pollFor(100);
     assertThat(keepalived.requests).hasValue(1);
     keepalived.reload(keepalived.dump);
-    pollFor(3600);
+    pollFor(3 * 3600);
     assertThat(keepalived.requests).hasValue(2);
-    pollFor(1);
-    assertThat(keepalived.requests).hasValue(3);
   }
 
   @Test
@@ -58,13 +57,13 @@ class KeepalivedConfigMonitorTest {
   }
 
   @Test
-  void keepsTheVerdictIfOnlyTheHourlyDumpFails() {
+  void isUnavailableUntilTheStartupDelayHasPassed() {
+    keepalived.reload(
+        RecordedKeepalived.text().replaceFirst("\n", "\n vrrp_startup_delay = 5.5\n"));
+    pollFor(6);
+    assertThat(monitor.readiness().reason()).contains("vrrp_startup_delay");
     pollFor(1);
-    keepalived.dump = null;
-    seconds += 3600;
-    pollFor(10);
-    assertThat(keepalived.requests).hasValue(2);
-    assertThat(monitor.report(false)).isEqualTo(CHECKED);
+    assertThat(monitor.readiness().isProblem()).isFalse();
   }
 
   @Test
@@ -82,9 +81,9 @@ class KeepalivedConfigMonitorTest {
     keepalived.reload(RecordedKeepalived.text().replace(TRACK_FILE, file.toString()));
     monitor = monitorFor(link.resolve("ready").toString());
     pollFor(1);
-    assertThat(monitor.report(false)).isEqualTo(CHECKED);
+    assertThat(monitor.report(false).summary()).isEqualTo(CHECKED.summary());
     Files.writeString(file, "0");
     pollFor(1);
-    assertThat(monitor.report(false)).isEqualTo(CHECKED);
+    assertThat(monitor.report(false).summary()).isEqualTo(CHECKED.summary());
   }
 }

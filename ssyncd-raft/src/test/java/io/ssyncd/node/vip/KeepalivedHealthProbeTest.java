@@ -55,7 +55,15 @@ class KeepalivedHealthProbeTest {
     assertThat(probe.lastVipIneligibilityReason()).isNull();
     probe.poll(
         new KeepalivedVerdict(
-            Readiness.READY, Set.of("VI_1"), Set.of(Set.of("eth1")), 100, null, false, true));
+            Readiness.READY,
+            Set.of("VI_1"),
+            Set.of(Set.of("eth1")),
+            100,
+            null,
+            false,
+            true,
+            null,
+            false));
     assertThat(probe.lastVipIneligibilityReason()).isEqualTo("the VIP's interface eth1 is down");
 
     host.interfaces = List.of(RecordedKeepalived.hostInterface("eth0", false, "10.0.0.1/24"));
@@ -82,6 +90,7 @@ class KeepalivedHealthProbeTest {
             KeepalivedDump.parse(RecordedKeepalived.text()).orElseThrow(),
             RecordedKeepalived.settings(null, "", "plain", "grouped_b"),
             host.interfaces,
+            List.of(),
             path -> false);
     var probe = new KeepalivedHealthProbe(host, List.of(), true);
     HostInterface eth1 = RecordedKeepalived.hostInterface("eth1", false);

@@ -8,6 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Readiness.Impact;
+import io.ssyncd.node.peer.ClientPorts;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -24,11 +25,14 @@ class KeepalivedVerdictTest {
           .toList();
 
   private List<HostInterface> host = new RecordedKeepalived().interfaces;
+  private List<ClientPorts> proxies = List.of(ClientPorts.parse(List.of("0.0.0.0:80")));
 
   private KeepalivedVerdict judge(NodeConfig.Promotion settings) {
-    KeepalivedVerdict verdict = KeepalivedVerdict.of(DUMP, settings, host, TRACK_FILE::equals);
+    KeepalivedVerdict verdict =
+        KeepalivedVerdict.of(DUMP, settings, host, proxies, TRACK_FILE::equals);
     for (KeepalivedDump dump : ALL_VERSIONS) {
-      assertThat(KeepalivedVerdict.of(dump, settings, host, TRACK_FILE::equals)).isEqualTo(verdict);
+      assertThat(KeepalivedVerdict.of(dump, settings, host, proxies, TRACK_FILE::equals))
+          .isEqualTo(verdict);
     }
     return verdict;
   }
@@ -36,7 +40,7 @@ class KeepalivedVerdictTest {
   private KeepalivedVerdict judgeEdited(String from, String to, NodeConfig.Promotion settings) {
     assertThat(TEXT).contains(from);
     KeepalivedDump dump = KeepalivedDump.parse(TEXT.replace(from, to)).orElseThrow();
-    return KeepalivedVerdict.of(dump, settings, host, TRACK_FILE::equals);
+    return KeepalivedVerdict.of(dump, settings, host, proxies, TRACK_FILE::equals);
   }
 
   @ParameterizedTest
@@ -49,6 +53,9 @@ class KeepalivedVerdictTest {
     "10.0.0.105, vmac, eth0",
     "10.0.0.106, unicast, eth0",
     "fd00::107 fe80::107, ipv6, eth0",
+    "10.0.0.123, strict_accept, eth0",
+    "10.0.0.127, group_tracks_a, eth0",
+    "10.0.0.129, tracks_links, eth0",
     "10.0.0.108 10.1.0.108, grouped_a grouped_b, eth0 eth1",
   })
   void acceptsWorkingConfigurationsBesideFaultyUnrelatedInstances(
@@ -70,11 +77,17 @@ class KeepalivedVerdictTest {
           10.0.0.112 | OUTAGE     | tracks /run/ssyncd.ready instead of /run/ssyncd/ready
           10.0.0.113 | STATE_LOST | tracks /run/zero instead of /run/ssyncd/ready
           10.0.0.114 | STATE_LOST | does not track /run/ssyncd/ready
-          10.0.0.115 | OUTAGE     | with weight 1
+          10.0.0.115 | STATE_LOST | with weight 1
           10.0.0.116 | OUTAGE     | with weight 1
           10.0.0.117 | STATE_LOST | has nopreempt
           10.0.0.119 | STATE_LOST | has a preempt_delay
           10.0.0.120 | OUTAGE     | stays in FAULT
+          10.0.0.121 | OUTAGE     | drops all packets to the VIP 10.0.0.121; remove vrrp_strict
+          10.0.0.122 | OUTAGE     | drops all packets to the VIP 10.0.0.122; remove no_accept
+          10.0.0.124 | STATE_LOST | owner has priority 255
+          10.0.0.125 | STATE_LOST | implicit_owner has priority 255
+          10.0.0.126 | STATE_LOST | add sync_group_tracking_weight
+          10.0.0.128 | STATE_LOST | move track_file into vrrp_sync_group uneven
           10.0.0.100 10.0.0.10  | STATE_LOST | does not have the VIP 10.0.0.10
           10.0.0.100 10.0.0.110 | STATE_LOST | on eth1
           """)
@@ -90,6 +103,68 @@ class KeepalivedVerdictTest {
     assertThat(judge(settings(null, "10.0.0.117")).readiness().reason()).contains("nopreempt");
     assertThat(judge(settings(null, "10.0.0.118")).readiness()).isEqualTo(Readiness.READY);
     assertThat(judge(settings(null, "10.0.0.119")).readiness()).isEqualTo(Readiness.READY);
+  }
+
+  @Test
+  void acceptModeMattersOnlyIfAProxyListensOnTheVip() {
+    proxies = List.of();
+    assertThat(judge(settings(TRACK_FILE, "10.0.0.121")).readiness()).isEqualTo(Readiness.READY);
+    proxies = List.of(ClientPorts.parse(List.of("10.0.0.122:80")));
+    assertThat(judge(settings(TRACK_FILE, "10.0.0.121")).readiness()).isEqualTo(Readiness.READY);
+    assertThat(judge(settings(TRACK_FILE, "10.0.0.122")).readiness().isProblem()).isTrue();
+  }
+
+  @Test
+  void keepalivedWithoutAFirewallLibraryDropsNothing() {
+    assertThat(
+            judgeEdited("nftables table", "other", settings(TRACK_FILE, "10.0.0.121")).readiness())
+        .isEqualTo(Readiness.READY);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"100, false", "115, true", "116, false", "124, true", "126, true", "127, false"})
+  void noticesATrackFileWhoseWeightKeepalivedIgnores(int lastByte, boolean unweighted) {
+    assertThat(judge(settings(TRACK_FILE, "10.0.0." + lastByte)).trackFileIsUnweighted())
+        .isEqualTo(unweighted);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "103, eth1, true", // The instance's own interface.
+    "108, eth1, true", // That of another instance in the group.
+    "127, eth2, true", // The group's track_interface.
+    "129, eth2, true",
+    "129, lo, false", // Tracked with a weight.
+    "129, eth1, false", // dont_track_primary
+    "100, eth1, false"
+  })
+  void downInterfaceCountsIfItCausesFault(int lastByte, String device, boolean causesFault) {
+    host =
+        host.stream()
+            .map(
+                each ->
+                    new HostInterface(each.name(), !each.name().equals(device), each.addresses()))
+            .toList();
+    assertThat(judge(settings(TRACK_FILE, "10.0.0." + lastByte)).readiness().reason())
+        .matches(causesFault ? ".* tracks " + device + ", which is down" : "");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "plain, NONE, ''",
+    "strict, NONE, ''",
+    "active_strict, OUTAGE, remove vrrp_strict",
+    "active_owner, STATE_LOST, has priority 255"
+  })
+  void activeActiveJudgesOnlyInstancesThatAskAboutTheDaemon(
+      String name, Impact impact, String reason) {
+    for (KeepalivedDump dump : ALL_VERSIONS) {
+      var instances = dump.instances().stream().filter(each -> each.name().equals(name)).toList();
+      assertThat(instances).hasSize(1);
+      Readiness finding = KeepalivedLines.checkActiveActive(instances, proxies);
+      assertThat(finding.impact()).isEqualTo(impact);
+      assertThat(finding.reason()).contains(reason);
+    }
   }
 
   @Test
