@@ -8,20 +8,20 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Limits the settings and warning codes, because a released one can never be removed. The ceilings
- * apply to all of release 1.3.0. The lower bounds are the counts of release 1.2.0.
+ * apply to all of release 2.0.0. The lower bounds are the counts of release 1.3.0.
  */
 class CeilingsTest {
   @Test
   void hasAtMost160Settings() {
     assertThat(SettingCatalog.all().size())
         .as("the number of settings; prefer a good default to a new setting")
-        .isBetween(150, 160);
+        .isBetween(155, 160);
   }
 
   @Test
   void hasAtMost192WarningCodes() {
     assertThat(WarningCatalogue.all().size())
         .as("the number of warning codes; prefer an existing code to a new one")
-        .isBetween(179, 192);
+        .isBetween(187, 192);
   }
 }

@@ -11,6 +11,7 @@ import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -48,6 +49,7 @@ final class DirectoryRecorder {
             List.of(
                 "tar",
                 "--format=posix",
+                "--acls",
                 "-czf",
                 Path.of(args[0], ARCHIVE).toString(),
                 "-C",
@@ -68,6 +70,7 @@ final class DirectoryRecorder {
       cluster.b.write("img/" + name, "first " + name);
     }
     cluster.b.shell("chmod 640 img/kept; ln -s img/kept link; mkdir empty");
+    cluster.b.shell("setfacl -m u:daemon:r img/kept; setfacl -d -m g:54321:rx empty");
     cluster.awaitEqual();
     cluster.c.write("img/replaced", "second");
     cluster.c.shell("rm img/deleted; mv img/moved renamed");
@@ -87,6 +90,8 @@ final class DirectoryRecorder {
   private Map<String, Bytes> sendEachRequest() throws IOException {
     Feed.Page page =
         Feed.Page.readFrom(send("poll", Protocol.POLL, out -> out.write(new byte[4 * Long.BYTES])));
+    // Since release 1.3.0, the reader appends its join ID and the age of its index.
+    send("poll-extended", Protocol.POLL, out -> out.write(new byte[6 * Long.BYTES]));
     long sequence =
         page.rows().stream()
             .filter(row -> row.path().equals("img/kept"))
@@ -136,16 +141,22 @@ final class DirectoryRecorder {
           out.writeUTF("");
           out.writeLong(0);
         });
+    long id = idOfKeptFile(/* conflicts= */ true);
+    send("fetch-kept", Protocol.FETCH_KEPT, out -> out.writeLong(id));
+    send("dismiss", Protocol.DISMISS, out -> out.writeLong(id));
+    long trashed = idOfKeptFile(/* conflicts= */ false);
+    send("delete-kept", Protocol.DELETE_KEPT, out -> out.writeLong(trashed));
+    return transcript;
+  }
+
+  private long idOfKeptFile(boolean conflicts) throws IOException {
     String location =
-        server.directory.listKept("", true).files().stream()
+        server.directory.listKept("", conflicts).files().stream()
             .filter(file -> file.member().equals(server.name))
             .findAny()
             .orElseThrow()
             .location();
-    long id = HexFormat.fromHexDigitsToLong(Path.of(location).getFileName().toString());
-    send("fetch-kept", Protocol.FETCH_KEPT, out -> out.writeLong(id));
-    send("dismiss", Protocol.DISMISS, out -> out.writeLong(id));
-    return transcript;
+    return HexFormat.fromHexDigitsToLong(Path.of(location).getFileName().toString());
   }
 
   private DataInputStream send(String name, int type, Protocol.Fields fields) throws IOException {
@@ -168,6 +179,12 @@ final class DirectoryRecorder {
         switch (name) {
           case "poll" ->
               ByteBuffer.wrap(response.clone()).putLong(NEXT_SEQUENCE, 0).putLong(AGE, 0).array();
+          case "poll-extended" -> {
+            // The trailer ends with a waiting time and a cursor, which depend on timing too.
+            byte[] page = toComparable("poll", response).toArray();
+            Arrays.fill(page, page.length - 3 * Long.BYTES, page.length, (byte) 0);
+            yield page;
+          }
           case "digest-tree" -> Hash.newDigest().digest(response);
           default -> response;
         });

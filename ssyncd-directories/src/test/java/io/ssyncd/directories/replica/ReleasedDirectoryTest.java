@@ -3,6 +3,7 @@ package io.ssyncd.directories.replica;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.replica.LocalCluster.Member;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.testkit.ExternalCommand;
@@ -29,9 +30,28 @@ class ReleasedDirectoryTest extends ClusterFixture {
   private void unpack(String release) {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "the recorded files belong to root");
     Path archive = Path.of("src/test/resources/released", release, DirectoryRecorder.ARCHIVE);
-    ExternalCommand.run(List.of("tar", "-xzf", archive.toString(), "-C", base.toString()))
+    ExternalCommand.run(List.of("tar", "--acls", "-xzf", archive.toString(), "-C", base.toString()))
         .assertSuccess();
     cluster.trash = Duration.ofDays(50 * 365);
+  }
+
+  /**
+   * Clears the evidence by which a member would take the unpacked files for a restored backup: the
+   * time of its stop, and the creation time of its marker. Release 1.2.0 records neither.
+   */
+  private void startAfterUpgradeFrom(String release) throws Exception {
+    if (!release.equals("1.2.0")) {
+      for (Member member : cluster.members) {
+        if (Files.exists(member.data)) {
+          try (DirectoryIndex index = new DirectoryIndex(member.data.resolve("uploads.db"))) {
+            index.set(DirectoryIndex.Variable.STOPPED_IDLE, System.currentTimeMillis());
+            index.set(DirectoryIndex.Variable.MARKER_CREATED, 0);
+            index.commit();
+          }
+        }
+      }
+    }
+    cluster.start();
   }
 
   @ParameterizedTest
@@ -41,7 +61,7 @@ class ReleasedDirectoryTest extends ClusterFixture {
     // Only its index tells a member that these are new changes.
     Files.delete(b.root.resolve("renamed"));
     b.write("conflict", "edited", 2_000_001);
-    cluster.start();
+    startAfterUpgradeFrom(release);
 
     for (Member member : cluster.members) {
       assertThat(member.tree())
@@ -54,10 +74,26 @@ class ReleasedDirectoryTest extends ClusterFixture {
   }
 
   @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
+  void installsTheAclsOfTheStoredIndexes(String release) throws Exception {
+    unpack(release);
+    ExternalCommand.run(List.of("rm", "-r", c.root.toString(), c.data.toString())).assertSuccess();
+    Files.createDirectory(c.root);
+    startAfterUpgradeFrom(release);
+    cluster.awaitEqual();
+
+    assertThat(
+            ExternalCommand.run(List.of("getfacl", "-R", c.root.toString()))
+                .assertSuccess()
+                .stdout())
+        .contains("user:daemon:r--", "default:group:54321:r-x");
+  }
+
+  @ParameterizedTest
   @MethodSource(EarlierReleases.SINCE_1_2_0)
   void restoresFromTheStoredTrash(String release) throws Exception {
     unpack(release);
-    cluster.start();
+    startAfterUpgradeFrom(release);
     assertRestoresKeptFiles();
   }
 
@@ -68,7 +104,7 @@ class ReleasedDirectoryTest extends ClusterFixture {
     for (Member member : cluster.members) {
       Files.move(member.data, member.data.resolveSibling("lost"));
     }
-    cluster.start();
+    startAfterUpgradeFrom(release);
     assertRestoresKeptFiles();
   }
 
@@ -87,7 +123,7 @@ class ReleasedDirectoryTest extends ClusterFixture {
   @MethodSource(EarlierReleases.SINCE_1_2_0)
   void answersEachRequestAsTheReleaseDid(String release) throws Exception {
     unpack(release);
-    cluster.start();
+    startAfterUpgradeFrom(release);
     // The responses list old tombstones. The first cleanup, which expires them, is a minute away.
     Map<String, Bytes> recorded = RecordedBytes.read(release, DirectoryRecorder.PROTOCOL);
     List<String> requests =

@@ -46,6 +46,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class ReleasedActiveActiveTest {
   private static final String FILE = "active-active.txt";
+
+  /** The offset of the sequence number in a request with counters. */
+  private static final int SEQUENCE = 1 + Long.BYTES;
+
   private static final TableLayout STICKY = TestEntries.layout(DataType.GPT0, DataType.SERVER_KEY);
   private static final TableLayout COUNTERS =
       TestEntries.layout(DataType.HTTP_REQ_CNT, DataType.HTTP_REQ_RATE);
@@ -108,6 +112,18 @@ class ReleasedActiveActiveTest {
       sender.exchange.setPeers(sender);
       samples.put("counters-heartbeat", sender.nextRequest());
       samples.put("counters", sender.nextRequest());
+    }
+    try (Balancer sender = new Balancer()) {
+      sender.exchange.onOwnSharesComplete();
+      sender.exchange.setPeers(sender);
+      Bytes request = sender.nextRequest();
+      while (ByteBuffer.wrap(request.toArray()).getLong(SEQUENCE) < Integer.MAX_VALUE) {
+        request = sender.nextRequest();
+      }
+      // The count of earlier requests is cleared, so that only the flag remains.
+      samples.put(
+          "counters-complete",
+          Bytes.of(ByteBuffer.wrap(request.toArray()).putInt(SEQUENCE + Integer.BYTES, 0).array()));
     }
     return samples;
   }

@@ -12,13 +12,16 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import java.util.zip.InflaterInputStream;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -28,10 +31,50 @@ import org.junit.jupiter.params.provider.MethodSource;
  */
 class ReleasedInventoryTest {
   private static final String FILE = "inventory.txt";
+  private static final String SERVICES_FILE = "haproxy-local-services";
+  private static final Set<String> SERVICES = Set.of("cache", "waf");
 
-  /** Records the baseline in the given directory, for {@code scripts/record-baseline}. */
+  /**
+   * Records the baseline, for {@code scripts/record-baseline}. The arguments are the output
+   * directory and a scratch directory.
+   */
   public static void main(String[] args) throws Exception {
-    RecordedBytes.write(Path.of(args[0], FILE), Map.of("response", Bytes.of(respond(-1))));
+    RecordedBytes.write(
+        Path.of(args[0], FILE),
+        new TreeMap<>(
+            Map.of(
+                "response",
+                Bytes.of(respond(-1)),
+                "services",
+                Bytes.of(sampleWithServices().encode()),
+                "services-file",
+                storeServices(Path.of(args[1])))));
+  }
+
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
+  void exchangesEstablishedServices(String release) throws IOException {
+    byte[] recorded = RecordedBytes.read(release, FILE).get("services").toArray();
+    assertThat(Inventory.decode(recorded)).isEqualTo(sampleWithServices());
+    assertThat(inflate(sampleWithServices().encode())).isEqualTo(inflate(recorded));
+  }
+
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
+  void loadsStoredServices(String release, @TempDir Path directory) throws IOException {
+    Files.write(
+        directory.resolve(SERVICES_FILE),
+        RecordedBytes.read(release, FILE).get("services-file").toArray());
+    assertThat(new LocalServicesFile(directory).load()).isEqualTo(SERVICES);
+  }
+
+  private static Bytes storeServices(Path directory) throws IOException {
+    new LocalServicesFile(directory).store(SERVICES);
+    return Bytes.of(Files.readAllBytes(directory.resolve(SERVICES_FILE)));
+  }
+
+  private static Inventory sampleWithServices() {
+    return new Inventory(new TreeMap<>(), List.of(), List.of(), null, false, SERVICES);
   }
 
   @ParameterizedTest
@@ -45,7 +88,8 @@ class ReleasedInventoryTest {
   @MethodSource(EarlierReleases.SINCE_1_2_0)
   void sendsTheSameResponse(String release) throws IOException {
     byte[] response = respond(-1);
-    assertThat(inflate(response)).isEqualTo(inflate(recorded(release)));
+    assertThat(inflate(withoutChecksum(response)))
+        .isEqualTo(inflate(withoutChecksum(recorded(release))));
     assertThat(respond(ByteBuffer.wrap(response).getLong()))
         .as("the response to a member that has the list")
         .isEqualTo(Arrays.copyOf(response, Long.BYTES));
@@ -86,9 +130,8 @@ class ReleasedInventoryTest {
     return Arrays.copyOfRange(response, Long.BYTES, response.length);
   }
 
-  private static byte[] inflate(byte[] response) throws IOException {
-    try (InputStream in =
-        new InflaterInputStream(new ByteArrayInputStream(withoutChecksum(response)))) {
+  private static byte[] inflate(byte[] compressed) throws IOException {
+    try (InputStream in = new InflaterInputStream(new ByteArrayInputStream(compressed))) {
       return in.readAllBytes();
     }
   }

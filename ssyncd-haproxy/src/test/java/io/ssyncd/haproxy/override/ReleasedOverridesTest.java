@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.override;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.haproxy.override.BalancerSurvey.Outcome;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
@@ -14,6 +15,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -26,6 +28,9 @@ class ReleasedOverridesTest {
   private static final long AT_MS = 1_795_230_816_000L;
   private static final List<String> TYPES = List.of("CHANGE", "DELETE", "APPLIES", "SUPERSEDED");
   private static final Scope MAP = new Scope(Kind.HAPROXY_MAP, "/etc/haproxy/routes.map");
+  private static final String TARGET = "10.1.0.11:8080";
+  private static final DeploymentGoal GOAL =
+      new DeploymentGoal("shop", "web1", TARGET, "drain", /* idle= */ true);
   private static final OverrideRecord OVERRIDE =
       new OverrideRecord(
               MAP,
@@ -69,6 +74,48 @@ class ReleasedOverridesTest {
     }
   }
 
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
+  void decodesTheServerOfAnOverride(String release) throws IOException {
+    Bytes value = RecordedBytes.read(release, FILE).get("server-override");
+    OverrideRecord override =
+        OverrideRecord.of(new OpaqueRecord(serverOverride().toRecord().key(), AT_MS, value));
+    assertThat(override).isEqualTo(serverOverride());
+    assertThat(ServerInstance.targetOf(override)).isEqualTo(TARGET);
+    assertThat(ServerInstance.followsAddition(override)).isTrue();
+    assertThat(override.isReplacedAtOrigin()).isTrue();
+  }
+
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
+  void decodesTheMessagesOfOverridesWait(String release) throws IOException {
+    Map<String, Bytes> recorded = RecordedBytes.read(release, FILE);
+    assertThat(DeploymentGoal.decode(new Decoder(recorded.get("goal").toArray()))).isEqualTo(GOAL);
+    Decoder outcomes = new Decoder(recorded.get("outcomes").toArray());
+    assertThat(outcomes.getAll(outcomes::getName))
+        .allSatisfy(name -> assertThat(Outcome.valueOf(name)).hasToString(name))
+        .isNotEmpty();
+  }
+
+  private static OverrideRecord serverOverride() {
+    Occurrence stamped =
+        new ServerInstance(TARGET, AT_MS - 9000, AT_MS - 8000, ServerInstance.Cause.ADDED)
+            .stamp(
+                Occurrence.ofSetting("maint", "10.1.0.11"),
+                /* withTarget= */ true,
+                new ServerSetting.Read(AT_MS - 1000, AT_MS, false, /* followsAddition= */ true));
+    return new OverrideRecord(
+            new Scope(Kind.HAPROXY_SERVER, "shop"),
+            "web1 state",
+            "lb1",
+            AT_MS,
+            List.of(stamped),
+            List.of("ready"),
+            List.of(),
+            List.of())
+        .replacedAtOrigin();
+  }
+
   private static Proposal proposal(String type) {
     return new Proposal(Proposal.Type.valueOf(type), "lb2", OVERRIDE);
   }
@@ -79,6 +126,13 @@ class ReleasedOverridesTest {
     samples.put("key-hashed", OverrideRecord.recordKey(MAP, "k".repeat(5000)).key());
     samples.put("override", OVERRIDE.toRecord().value());
     TYPES.forEach(type -> samples.put("proposal-" + type, proposal(type).toRecord().value()));
+    samples.put("server-override", serverOverride().toRecord().value());
+    samples.put("goal", Bytes.of(GOAL.encode(new Encoder()).toArray()));
+    Encoder outcomes = new Encoder();
+    outcomes.putAll(
+        Stream.of(Outcome.REACHED, Outcome.PENDING, Outcome.UNKNOWN).map(Enum::name).toList(),
+        outcomes::putName);
+    samples.put("outcomes", Bytes.of(outcomes.toArray()));
     return samples;
   }
 }

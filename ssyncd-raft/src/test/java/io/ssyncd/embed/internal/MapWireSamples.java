@@ -68,6 +68,19 @@ public final class MapWireSamples {
             .encode());
   }
 
+  /** Returns the same for a checkpoint of a holder's silence, which shortens its lease. */
+  public static Map<String, String> checkpointEncodings() throws IOException {
+    List<Command> commands =
+        List.of(
+            new LeaseCommand.Acquire(Bytes.utf8("held"), 1, 60_000, 10),
+            new LeaseCommand.Expire(7, 1, 20_000));
+    History history = new History(Bytes.utf8("0123456789abcdef"), 5);
+    return encodingsAfter(
+        "checkpoint",
+        new MapBatch(7, 1, AT_MS, /* sweep= */ true, new MapLimits(10, 4096), history, commands)
+            .encode());
+  }
+
   private static KeyState keyState(String key, @Nullable String value) {
     return new KeyState(
         Bytes.utf8("flags"), Bytes.utf8(key), value == null ? null : Bytes.utf8(value));

@@ -31,7 +31,7 @@ class ReleasedBytesTest {
    * depend on.
    */
   static List<String> releases() {
-    return List.of(WireSamples.FIRST_RELEASE, "1.0.0", "1.1.0", "1.2.0");
+    return List.of(WireSamples.FIRST_RELEASE, "1.0.0", "1.1.0", "1.2.0", "1.3.0");
   }
 
   private static Properties recorded(String release) throws IOException {

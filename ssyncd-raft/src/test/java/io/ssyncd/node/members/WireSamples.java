@@ -15,6 +15,7 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.probe.ProbeWireSamples;
 import io.ssyncd.node.vip.KeepalivedReport;
+import io.ssyncd.node.vip.VrrpReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
@@ -72,11 +73,18 @@ public final class WireSamples {
   /** Release 1.2.0 added overrides, leases, the cluster identity, probes and handover requests. */
   private final boolean since120;
 
+  /**
+   * Release 1.3.0 added the VRRP report, the stick entries' clock, the coverage of probes, flushed
+   * appends, the detection of rollbacks and the checkpoints of leases.
+   */
+  private final boolean since130;
+
   /** Creates the samples that the given release supports. */
   WireSamples(String release) {
     firstRelease = release.equals(FIRST_RELEASE);
     since110 = !firstRelease && !release.equals("1.0.0");
     since120 = since110 && !release.equals("1.1.0");
+    since130 = since120 && !release.equals("1.2.0");
   }
 
   /**
@@ -113,6 +121,13 @@ public final class WireSamples {
       encodings.putAll(ProbeWireSamples.encodings());
       encodings.putAll(RequestWireSamples.encodings());
       encodings.putAll(encodingsWithClearTimes());
+    }
+    if (since130) {
+      encodings.putAll(MapWireSamples.checkpointEncodings());
+      encodings.putAll(FormationWireSamples.rollbackEncodings());
+      encodings.putAll(ProbeWireSamples.coverageEncodings());
+      encodings.putAll(AppendWireSamples.encodings());
+      encodings.putAll(ClockFileSamples.encodings());
     }
     encodings.put("snapshot", hex.formatHex(snapshot(table)));
     notices()
@@ -207,7 +222,45 @@ public final class WireSamples {
     if (since120) {
       notices.put("notice-faults", noticeWithFaults());
     }
+    if (since130) {
+      notices.put("notice-vrrp", noticeWithVrrpAndClock());
+    }
     return notices;
+  }
+
+  /** Returns a status message with each field that release 1.3.0 added. */
+  private static MemberStatusMessage noticeWithVrrpAndClock() {
+    VrrpReport vrrp =
+        new VrrpReport(
+            "lb1",
+            "missing",
+            "unchecked",
+            "foreign",
+            List.of("10.0.0.2", "fe80::2"),
+            new TreeMap<>(Map.of("51 10.0.0.101", true, "52 10.0.0.102", false)));
+    return new MemberStatusMessage(
+        16,
+        NodeState.FOLLOWER,
+        false,
+        false,
+        AT_MS,
+        FarmHealth.GOOD,
+        new TreeMap<>(),
+        0,
+        null,
+        Set.of(),
+        new TreeMap<>(),
+        new TreeMap<>(),
+        MemberReadiness.of(Map.of("haproxy", Readiness.READY)),
+        /* probes= */ null,
+        Set.of(),
+        new KeepalivedReport("summary", null, /* running= */ true, vrrp, 0),
+        "1.3.0",
+        FaultReport.NONE,
+        /* hasRecords= */ false,
+        /* lastServedMs= */ null,
+        /* activeActive= */ null,
+        /* stickClockAheadMs= */ -1500L);
   }
 
   /** Returns a status message with each field that release 1.2.0 added. */

@@ -61,4 +61,37 @@ public final class ProbeWireSamples {
     encodings.put("probe-reports", ProbeCodec.encodeReports(reports, List.of()).hex());
     return encodings;
   }
+
+  /** Returns the same for PROXY headers, a proxy's own redirect, and ports without a probe. */
+  public static Map<String, String> coverageEncodings() {
+    Map<String, String> encodings = new TreeMap<>();
+    for (String version : List.of("V1", "V2")) {
+      Probe probe =
+          new Probe(
+              "shop",
+              Probe.Type.HTTP,
+              Optional.empty(),
+              80,
+              "shop.example",
+              "/health",
+              List.of(200),
+              TIMEOUT,
+              /* standbys= */ true,
+              Probe.ProxyProtocol.valueOf(version));
+      encodings.put("probe-checksum-" + version, Integer.toHexString(ProbeCodec.checksum(probe)));
+    }
+
+    ProbeResult redirect =
+        new ProbeResult("shop", ProbeResult.Outcome.PASSED, "", TIMEOUT, null, 443);
+    assertThat(ProbeCodec.decodeResult("shop", ProbeCodec.encode(redirect))).isEqualTo(redirect);
+    encodings.put("probe-redirect", Bytes.of(ProbeCodec.encode(redirect)).hex());
+
+    List<String> gaps = List.of("first gap", "second gap");
+    Bytes reports =
+        ProbeCodec.encodeReports(
+            List.of(new ProbeReport("a", 1, State.PASSING, "", true, false, false, null)), gaps);
+    assertThat(ProbeCodec.decodeGaps(reports)).isEqualTo(gaps);
+    encodings.put("probe-gaps", reports.hex());
+    return encodings;
+  }
 }

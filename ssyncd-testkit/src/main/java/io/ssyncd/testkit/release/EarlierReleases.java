@@ -36,7 +36,15 @@ public final class EarlierReleases {
    * identity, leases and the Ansible role.
    */
   public static List<String> releasesSince120() {
-    return List.of("1.2.0");
+    return Stream.concat(Stream.of("1.2.0"), releasesSince130().stream()).toList();
+  }
+
+  /**
+   * Returns the releases since 1.3.0, which added ACLs, the stick entries' clock, the vote on
+   * cleared entries and {@code overrides wait}. Their baselines have no Java signatures.
+   */
+  public static List<String> releasesSince130() {
+    return List.of("1.3.0");
   }
 
   public static String latest() {

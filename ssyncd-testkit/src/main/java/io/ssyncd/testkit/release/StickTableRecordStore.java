@@ -108,7 +108,10 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
 
   private record Client(String backend, String cookie) {}
 
-  /** Uses the guide of 1.2.0 if overrides are replicated, and otherwise that of 1.1.0. */
+  /**
+   * Uses the guide of 1.3.0 if overrides are replicated, and otherwise that of 1.1.0. The files of
+   * 1.2.0 differ from those of 1.3.0 only in a comment.
+   */
   StickTableRecordStore(boolean withOverrides) {
     this.withOverrides = withOverrides;
   }
@@ -145,7 +148,7 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
   }
 
   private String readGuideFile(String name) throws IOException {
-    String guide = withOverrides ? "/released/1.2.0/" : "/released/1.1.0/";
+    String guide = withOverrides ? "/released/1.3.0/" : "/released/1.1.0/";
     try (InputStream file = StickTableRecordStore.class.getResourceAsStream(guide + name)) {
       return new String(Objects.requireNonNull(file, name).readAllBytes(), UTF_8)
           .replace("/run/haproxy/admin.sock", GUIDE_DIRECTORY + "/stats.sock");

@@ -84,10 +84,20 @@ public final class UpgradeTestDataRecorder {
     }
     String archive = output.resolve("stored.tgz").toString();
     // The POSIX format keeps the nanoseconds of modification times, which a directory's index
-    // holds.
+    // holds. Some files have their checksum in an extended attribute. The log's reserve is only
+    // empty space, 576 MiB for each member.
     ExternalCommand.run(
             List.of(
-                "tar", "--format=posix", "--sparse", "-czf", archive, "-C", stored.toString(), "."))
+                "tar",
+                "--format=posix",
+                "--sparse",
+                "--xattrs",
+                "--exclude=log/reserve/*",
+                "-czf",
+                archive,
+                "-C",
+                stored.toString(),
+                "."))
         .assertSuccess();
     ExternalCommand.run(List.of("rm", "-r", directory.toString())).assertSuccess();
   }

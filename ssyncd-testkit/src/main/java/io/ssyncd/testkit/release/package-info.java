@@ -21,7 +21,7 @@
  *       StickTableRecordStore}.
  *   <li>As root, run {@code scripts/record-baseline VERSION}. The script builds the release and
  *       records the baseline with that build.
- *   <li>Add the version to {@link EarlierReleases#releasesSince120} and {@code
+ *   <li>Add the version to {@link EarlierReleases#releasesSince130} and {@code
  *       ReleasedBytesTest.releases()}. {@code ReleasedSettingsTest} then lists any key that the
  *       files of step 2 lack.
  * </ol>

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 /**
  * The API that docs/library.md and docs/internals/new-kind.md promise, as found on the class path.
  */
-public final class PublicApi {
+final class PublicApi {
   /** One class of each library module: ssyncd-raft, ssyncd-sources and ssyncd-sinks. */
   private static final List<Class<?>> MODULES =
       List.of(SyncNode.class, FarmConfig.class, PoundSink.class);
@@ -61,11 +61,6 @@ public final class PublicApi {
   private static final Pattern TYPE_NAME = Pattern.compile("io\\.ssyncd\\.[\\w.$]+");
 
   private PublicApi() {}
-
-  /** Prints the signatures. {@code scripts/record-baseline} runs this with a release's jars. */
-  public static void main(String[] args) throws Exception {
-    signatures().forEach(System.out::println);
-  }
 
   /**
    * Returns the {@link PublicSignatures} of the library's public packages and of the daemon types

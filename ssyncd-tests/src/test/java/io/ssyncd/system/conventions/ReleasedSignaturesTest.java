@@ -3,6 +3,7 @@ package io.ssyncd.system.conventions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.storage.ReleasedDataArchive;
+import io.ssyncd.testkit.release.EarlierReleases;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.SortedSet;
@@ -10,7 +11,7 @@ import java.util.TreeSet;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Programs written against a release still compile and link: every signature of the release is
@@ -21,7 +22,7 @@ class ReleasedSignaturesTest {
   private static final Pattern PACKAGE = Pattern.compile("`(io\\.ssyncd\\.[a-z.]+)`");
 
   @ParameterizedTest
-  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#allVersions")
+  @ValueSource(strings = {EarlierReleases.FIRST, "1.0.0", "1.1.0", "1.2.0"})
   void publicApiStaysCompatibleWithEachEarlierRelease(String release) throws Exception {
     SortedSet<String> released =
         new TreeSet<>(Files.readAllLines(ReleasedDataArchive.resource(release, "signatures.txt")));

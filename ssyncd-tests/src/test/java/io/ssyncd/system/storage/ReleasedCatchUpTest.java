@@ -48,7 +48,14 @@ class ReleasedCatchUpTest {
   }
 
   @ParameterizedTest(name = "{0} from {1}")
-  @CsvSource({"1.2.0,current", "current,1.2.0", "1.1.0,current", "current,1.1.0"})
+  @CsvSource({
+    "1.3.0,current",
+    "current,1.3.0",
+    "1.2.0,current",
+    "current,1.2.0",
+    "1.1.0,current",
+    "current,1.1.0"
+  })
   void catchesUpByLogAndBySnapshot(String follower, String leader) throws Exception {
     formClusterAndKillThirdMember(follower, leader);
     write("n1", 1);

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.system.Farms;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
@@ -125,6 +126,17 @@ class ReleasedClusterTest {
         // again.
         Files.delete(
             testbed.sharedDirectory(testbed.cluster().member("lb2")).resolve(DELETED_FILE));
+      }
+      if (EarlierReleases.releasesSince130().contains(release)) {
+        // By these two times, a member would take the unpacked files for a restored backup.
+        for (TestClusterMember member : testbed.cluster().members()) {
+          try (DirectoryIndex index =
+              new DirectoryIndex(member.dataDirectory().resolve("directories/uploads.db"))) {
+            index.set(DirectoryIndex.Variable.STOPPED_IDLE, System.currentTimeMillis());
+            index.set(DirectoryIndex.Variable.MARKER_CREATED, 0);
+            index.commit();
+          }
+        }
       }
       DaemonCluster cluster = testbed.cluster().startPounds().start();
       TestClusterMember leader = awaitPromotion(cluster);

@@ -34,7 +34,7 @@ public record ReleasedDataArchive(Path directory, JsonNode expected) {
   /** Extracts one of a release's archives into an existing directory. */
   static void extract(String release, String file, Path directory) {
     String archive = resource(release, file).toString();
-    ExternalCommand.run(List.of("tar", "-xzf", archive, "-C", directory.toString()))
+    ExternalCommand.run(List.of("tar", "--xattrs", "-xzf", archive, "-C", directory.toString()))
         .assertSuccess();
   }
 

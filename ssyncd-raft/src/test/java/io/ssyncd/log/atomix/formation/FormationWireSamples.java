@@ -11,7 +11,9 @@ import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.FormationVote;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.session.Bytes;
+import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.TreeMap;
@@ -65,5 +67,18 @@ public final class FormationWireSamples {
     encodings.put("state-response", hex.formatHex(state.encode()));
     encodings.put("peer-probe", hex.formatHex(heartbeat.encode()));
     return encodings;
+  }
+
+  /** Returns the position by which a member tells its peers that it was rolled back. */
+  public static Map<String, String> rollbackEncodings() {
+    LastLogPosition unknown = VotingRestrictionAfterLogLoss.UNKNOWN_TARGET;
+    return Map.of("rolled-back-target", Bytes.of(write(unknown)).hex());
+  }
+
+  private static byte[] write(LastLogPosition position) {
+    return ByteBuffer.allocate(2 * Long.BYTES)
+        .putLong(position.term())
+        .putLong(position.index())
+        .array();
   }
 }
