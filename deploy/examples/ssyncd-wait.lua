@@ -2,6 +2,7 @@
 --
 -- The action lua.ssyncd-wait holds the clients of a new HAProxy process until ssyncd has filled its
 -- stick tables. ssyncd then sets proc.ssyncd_filled to 1 through the admin socket.
+-- The second half of this file decides the health check of an active-active balancer.
 
 -- The longest hold, counted from the process's first client, so that loading the configuration does
 -- not use it up. The inspect-delay of a TCP frontend should be longer.
@@ -40,4 +41,138 @@ core.register_action("ssyncd-wait", { "http-req", "tcp-req" }, function(txn)
   -- Held clients accumulate, so the interval grows to keep their polls from slowing the refill.
   act.wake_time(math.min(10 + elapsed // 10, LIMIT_MS - elapsed))
   return act.YIELD
+end)
+
+-- The health check, for the section "listen ready" of haproxy-active.cfg.
+--
+-- Each balancer has a rank, and is withdrawn while another one is known to have a higher rank. The
+-- best balancer therefore always serves, even if no daemon runs. The daemon reports a rank, HAProxy
+-- lowers it by what it knows itself, and the balancers read each other's ranks with health checks.
+local UNFIT = 1 -- It is in maintenance mode, or has a fault that another balancer is free of.
+local EMPTY = 2 -- The host lacks the cluster's state, or this process has not been filled.
+local STALE = 3 -- It has the state, but receives no updates.
+local CURRENT = 4 -- It has the state, and receives updates.
+
+local BALANCERS = "ready-balancers"
+
+-- How long an empty balancer waits for its state, although no better balancer is known.
+local EMPTY_WAIT_MS = 60000
+
+-- How long a serving balancer may be outranked. This exceeds the age of the other balancers' ranks,
+-- so that daemons which fail together withdraw no balancer.
+local SETTLE_MS = 1500
+
+-- The same for keepalived, which checks from this host. A VIP's move breaks open connections, so
+-- this covers a restart of the daemon.
+local VIP_GRACE_MS = 30000
+
+local STARTED_MS = now_ms()
+
+-- After a reload, the process has received its predecessor's entries. Variables are not passed on.
+local RELOADED = (function()
+  local file = io.open("/proc/self/cmdline")
+  if not file then
+    return false
+  end
+  local arguments = file:read("a")
+  file:close()
+  return arguments:find("\0%-s[ft]\0%d") ~= nil
+end)()
+
+-- The daemon's report is nil if it has not responded. Its last report then remains the upper limit.
+local function own_rank(txn, report)
+  if report then
+    txn:set_var("proc.ssyncd_report", report)
+  end
+  if report == CURRENT then
+    txn:set_var("proc.ssyncd_was_current", 1)
+    return CURRENT
+  end
+  local filled = RELOADED or txn:get_var("proc.ssyncd_filled") == 1 or txn:get_var("proc.ssyncd_was_current")
+  return math.min(filled and STALE or EMPTY, txn:get_var("proc.ssyncd_report") or STALE)
+end
+
+-- The check's code is the rank, or the HTTP status if that balancer has the section of ssyncd 1.3.0.
+-- There is no code if the balancer has not responded. While a check runs, its code is unreliable.
+local function best_rank(txn)
+  local best = UNFIT
+  local backend = core.backends[BALANCERS]
+  for _, server in pairs(backend and backend.servers or {}) do
+    local stats = server:get_stats()
+    local variable = "proc.ssyncd_rank_" .. stats.sid
+    local code = stats.check_code
+    if not code or (code ~= 0 and stats.check_status:sub(1, 1) ~= "*") then
+      txn:set_var(variable, code == 200 and STALE or code and code <= CURRENT and code or UNFIT)
+    end
+    best = math.max(best, txn:get_var(variable) or UNFIT)
+  end
+  return best
+end
+
+-- Returns "serving", "withdrawn", or "outranked" for a balancer that serves until its grace ends.
+local function judge(txn, rank, grace)
+  local now = now_ms()
+  local best_at = txn:get_var("proc.ssyncd_best_at")
+  if best_rank(txn) > rank then
+    txn:set_var("proc.ssyncd_outranked_at", now)
+    return best_at and now - best_at < grace and "outranked" or "withdrawn"
+  end
+  if rank == EMPTY and not RELOADED and not best_at and now - STARTED_MS < EMPTY_WAIT_MS then
+    return "withdrawn"
+  end
+  -- One missed check of a better balancer must not grant a withdrawn one another grace.
+  if rank == CURRENT or now - (txn:get_var("proc.ssyncd_outranked_at") or STARTED_MS) >= SETTLE_MS then
+    txn:set_var("proc.ssyncd_best_at", now)
+  end
+  return "serving"
+end
+
+local function is_from_this_host(txn)
+  local source = txn.sf:src()
+  return source == "127.0.0.1" or source == "::1" or source == "::ffff:127.0.0.1"
+end
+
+local function grace_ms(txn, rank)
+  if rank ~= STALE or not is_from_this_host(txn) then
+    return rank == UNFIT and 0 or SETTLE_MS
+  end
+  -- A stopping daemon still replicates while it waits for upstream balancers, so that time does not count.
+  local best_at = txn:get_var("proc.ssyncd_best_at") or 0
+  return VIP_GRACE_MS + math.max(0, (txn:get_var("proc.ssyncd_draining_at") or 0) - best_at)
+end
+
+-- Tells the daemon which upstream balancers have seen a withdrawal. A stopping daemon waits for them.
+core.register_action("ssyncd-ready-request", { "http-req" }, function(txn)
+  txn.http:req_set_header("ssyncd-verdict", judge(txn, txn:get_var("proc.ssyncd_rank") or own_rank(txn), SETTLE_MS))
+  if is_from_this_host(txn) or txn.sf:req_fhdr("user-agent") == BALANCERS then
+    txn.http:req_del_header("ssyncd-checker")
+  else
+    txn.http:req_set_header("ssyncd-checker", "from " .. txn.sf:src())
+  end
+end)
+
+core.register_action("ssyncd-ready-response", { "http-res" }, function(txn)
+  local passed = txn.f:status() == 200
+  -- A daemon of ssyncd 1.3.0 reports no rank.
+  local report = math.tointeger(tonumber(txn.sf:res_fhdr("ssyncd-rank"))) or passed and CURRENT or UNFIT
+  txn:set_var("txn.ssyncd_report", report)
+  if txn.sf:res_fhdr("ssyncd-draining") == "1" then
+    txn:set_var("proc.ssyncd_draining_at", now_ms())
+  end
+  -- The wait of an empty balancer counts from HAProxy's start, so that a new daemon does not repeat it.
+  if not passed and report ~= EMPTY then
+    txn:set_var("txn.ssyncd_refused", 1)
+  end
+end)
+
+-- Returns the text of the response, and sets the variables for its status and its rank.
+core.register_fetches("ssyncd-ready", function(txn)
+  local rank = own_rank(txn, txn:get_var("txn.ssyncd_report"))
+  txn:set_var("proc.ssyncd_rank", rank)
+  txn:set_var("txn.ssyncd_rank", rank)
+  if judge(txn, rank, grace_ms(txn, rank)) == "withdrawn" or txn:get_var("txn.ssyncd_refused") then
+    txn:set_var("txn.ssyncd_withdrawn", 1)
+    return "not ready"
+  end
+  return "ready"
 end)

@@ -12,7 +12,9 @@ import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
 import io.ssyncd.daemon.metrics.DaemonMetrics;
 import io.ssyncd.daemon.metrics.MetricsServer;
+import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
+import io.ssyncd.daemon.page.UpstreamDrain;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.systemd.SystemdNotifier;
 import io.ssyncd.daemon.systemd.SystemdStatusSupplier;
@@ -44,11 +46,13 @@ import org.slf4j.LoggerFactory;
  */
 final class DaemonRunner {
   private static final Logger log = LoggerFactory.getLogger(DaemonRunner.class);
+  private static final long DRAIN_POLL_MILLIS = 50;
 
   private final FilePermissionMonitor files;
   private final boolean setsProcessName;
   private final NodeChange.Listener observer;
   private final CompletableFuture<Integer> exitCode = new CompletableFuture<>();
+  private final UpstreamDrain drain = new UpstreamDrain();
   private volatile Settings settings;
   private @Nullable MetricsServer metrics;
 
@@ -202,6 +206,9 @@ final class DaemonRunner {
       if (exitCode.isDone() || !low) {
         systemd.notifyStopping();
       }
+      if (exitCode.isDone()) {
+        awaitWithdrawal(halted);
+      }
       closeMetrics();
       if (!exitCode.isDone()) {
         log.error("Member {} stopped because of an error: {}", name, halted.join());
@@ -213,6 +220,19 @@ final class DaemonRunner {
       if (markerProcess != null) {
         markerProcess.destroy();
       }
+    }
+  }
+
+  /** Keeps replicating until no upstream balancer sends clients here any more. */
+  private void awaitWithdrawal(CompletableFuture<String> halted) throws InterruptedException {
+    drain.begin(System.nanoTime());
+    if (!drain.isOver(System.nanoTime())) {
+      log.info(
+          "Waiting up to {} s for the upstream balancer to withdraw this one.",
+          UpstreamDrain.MAX_TIME.toSeconds());
+    }
+    while (!halted.isDone() && !drain.isOver(System.nanoTime())) {
+      Thread.sleep(DRAIN_POLL_MILLIS);
     }
   }
 
@@ -319,7 +339,7 @@ final class DaemonRunner {
               listen,
               new StatusPage(
                   listen.getHostString(), overview::currentStatus, overview::currentChartValues),
-              node::findReasonToWithdraw,
+              new ReadyEndpoint.Balancer(node::findReasonToWithdraw, node::servingRank, drain),
               node::stalled,
               node::status,
               node::counters,

@@ -173,6 +173,14 @@ public interface ReplicatedLog extends AutoCloseable {
    */
   @Nullable String outside();
 
+  /**
+   * Returns whether a running member that is not a witness refuses this one as a non-member. Never
+   * blocks.
+   */
+  default boolean isRefusedByBalancer() {
+    return false;
+  }
+
   /** Returns the local member's Raft state. Never blocks. */
   LogStatus status();
 

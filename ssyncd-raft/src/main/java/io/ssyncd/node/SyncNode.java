@@ -536,10 +536,15 @@ public final class SyncNode implements AutoCloseable {
 
   /**
    * Returns why this balancer should receive no clients, or empty if it should. Only maintenance
-   * mode and faults of the local proxy count. Never blocks.
+   * mode, faults of the local proxy and the lack of the cluster's state count. Never blocks.
    */
   public Optional<String> findReasonToWithdraw() {
     return started().health().findReasonToWithdraw();
+  }
+
+  /** Returns how well this balancer would serve clients. Never blocks. */
+  public ServingRank servingRank() {
+    return started().health().servingRank();
   }
 
   /** Returns up to {@code maxRecords} replicated records whose keys match the filter. */

@@ -10,14 +10,16 @@ import java.time.Duration;
 
 /** Waits for the daemon's process to exit after a shutdown request. */
 public final class DaemonExitWaiter {
-  private static final Duration TIMEOUT = Duration.ofSeconds(15);
+  /** Includes the 25 s for which the daemon may wait for an upstream balancer. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(40);
+
   private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
   private DaemonExitWaiter() {}
 
   /**
    * Waits for the daemon's process to exit, because scripts often start a new daemon immediately
-   * afterwards. The timeout is 15 s plus any extra time that the daemon asks for.
+   * afterwards. The timeout is 40 s plus any extra time that the daemon asks for.
    *
    * @param response the daemon's response to the shutdown request, which supplies the process ID
    *     and the extra time

@@ -14,7 +14,7 @@ import picocli.CommandLine.Command;
     description = {
       "Stops the daemon, even if no other member can take over.",
       "If this member is the leader, it first tries to transfer leadership. The command waits up to"
-          + " 15 s for the process to exit, or up to 135 s if datasets are configured."
+          + " 40 s for the process to exit, or up to 160 s if datasets are configured."
     },
     footer = {"", "Examples:", "  ssyncdctl quit   stop the daemon on this host"})
 public final class QuitCommand extends BaseCommand {

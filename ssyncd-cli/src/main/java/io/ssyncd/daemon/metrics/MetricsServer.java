@@ -15,7 +15,6 @@ import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -45,7 +44,7 @@ public final class MetricsServer implements AutoCloseable {
   /**
    * @param listen the address to bind; port 0 selects a free port
    * @param page handles all non-Prometheus requests, and is closed with this server
-   * @param withdrawalReason supplies the result of {@code /ready}
+   * @param balancer supplies the result of {@code /ready}
    * @param stalled supplies the stall time that decides {@code /live}
    * @param counts supplies the Raft log's event counters, by name
    * @param files supplies the Raft log's disk usage
@@ -54,7 +53,7 @@ public final class MetricsServer implements AutoCloseable {
   public MetricsServer(
       InetSocketAddress listen,
       StatusPage page,
-      Supplier<Optional<String>> withdrawalReason,
+      ReadyEndpoint.Balancer balancer,
       Supplier<Duration> stalled,
       Supplier<NodeStatus> status,
       Supplier<Map<String, Long>> counts,
@@ -80,7 +79,7 @@ public final class MetricsServer implements AutoCloseable {
             .registry(registry)
             .defaultHandler(
                 new ReadyEndpoint(
-                    withdrawalReason, () -> status.get().quorum(), new LiveEndpoint(stalled, page)))
+                    balancer, () -> status.get().quorum(), new LiveEndpoint(stalled, page)))
             .errorHandlingPolicy(
                 HttpErrorHandlingPolicy.builder().errorReporter(MetricsServer::logFailure).build())
             .executorService(createExecutor())

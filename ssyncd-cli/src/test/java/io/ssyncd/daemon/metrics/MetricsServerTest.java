@@ -9,9 +9,12 @@ import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.AppenderBase;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSnapshot;
+import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
+import io.ssyncd.daemon.page.UpstreamDrain;
 import io.ssyncd.log.LogFigures;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.ServingRank;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -34,7 +37,8 @@ class MetricsServerTest {
                 new MetricsServer(
                         unknown,
                         page,
-                        Optional::empty,
+                        new ReadyEndpoint.Balancer(
+                            Optional::empty, () -> ServingRank.CURRENT, new UpstreamDrain()),
                         () -> Duration.ZERO,
                         () -> null,
                         Map::of,
@@ -64,7 +68,8 @@ class MetricsServerTest {
         new MetricsServer(
             new InetSocketAddress(loopback, 0),
             new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
-            Optional::empty,
+            new ReadyEndpoint.Balancer(
+                Optional::empty, () -> ServingRank.CURRENT, new UpstreamDrain()),
             () -> Duration.ZERO,
             () -> {
               scraping.complete(null);

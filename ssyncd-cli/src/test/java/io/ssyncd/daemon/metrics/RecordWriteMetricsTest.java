@@ -3,7 +3,9 @@ package io.ssyncd.daemon.metrics;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
+import io.ssyncd.daemon.page.UpstreamDrain;
 import io.ssyncd.log.LogFigures;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.NodeState;
@@ -13,6 +15,7 @@ import io.ssyncd.node.NodeStatus.FeedStatus;
 import io.ssyncd.node.NodeStatus.SinkStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
+import io.ssyncd.node.ServingRank;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
 import java.net.InetAddress;
@@ -99,7 +102,8 @@ class RecordWriteMetricsTest {
         new MetricsServer(
             new InetSocketAddress(loopback, 0),
             new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
-            Optional::empty,
+            new ReadyEndpoint.Balancer(
+                Optional::empty, () -> ServingRank.CURRENT, new UpstreamDrain()),
             () -> Duration.ZERO,
             () -> status,
             Map::of,

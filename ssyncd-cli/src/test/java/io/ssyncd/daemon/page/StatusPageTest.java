@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.metrics.MetricsServer;
 import io.ssyncd.log.LogFigures;
+import io.ssyncd.node.ServingRank;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -42,7 +43,8 @@ class StatusPageTest {
         new MetricsServer(
             new InetSocketAddress(LOOPBACK, 0),
             page,
-            Optional::empty,
+            new ReadyEndpoint.Balancer(
+                Optional::empty, () -> ServingRank.CURRENT, new UpstreamDrain()),
             () -> stalled,
             () -> {
               throw new IllegalStateException("no status in this test");

@@ -355,6 +355,12 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   @Override
+  public boolean isRefusedByBalancer() {
+    LocalRaftMember member = localMember;
+    return member != null && !member.isStopped() && member.cluster.isRefusedByBalancer();
+  }
+
+  @Override
   public @Nullable String failure(String other) {
     LocalRaftMember member = localMember;
     return member == null || member.isStopped() ? null : member.cluster.connectionFailure(other);

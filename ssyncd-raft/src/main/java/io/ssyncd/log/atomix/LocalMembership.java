@@ -125,6 +125,13 @@ final class LocalMembership {
     return hasJoined() && (!membership.includesLocalMember() || rejectingPeer() != null);
   }
 
+  /** See {@link ReplicatedLog#isRefusedByBalancer}. */
+  boolean isRefusedByBalancer() {
+    return membership.memberList().members().entrySet().stream()
+        .filter(peer -> !peer.getValue().witness())
+        .anyMatch(peer -> transport.membershipRejectionReason(peer.getKey()) != null);
+  }
+
   /** Returns the peer whose rejection still counts, or null. Never blocks. */
   private @Nullable String rejectingPeer() {
     if (!hasJoined() || member.status().quorum()) {

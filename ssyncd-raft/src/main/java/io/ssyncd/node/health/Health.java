@@ -2,6 +2,7 @@ package io.ssyncd.node.health;
 
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.ServingRank;
 import io.ssyncd.node.base.ServingRecord;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.vip.TrackFileUpdater;
@@ -26,6 +27,8 @@ public interface Health {
 
   /** Implements {@code SyncNode.findReasonToWithdraw}. */
   Optional<String> findReasonToWithdraw();
+
+  ServingRank servingRank();
 
   List<NodeStatus.ProbeStatus> probeStatuses();
 

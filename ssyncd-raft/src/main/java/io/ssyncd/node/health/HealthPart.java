@@ -1,5 +1,7 @@
 package io.ssyncd.node.health;
 
+import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
@@ -7,6 +9,7 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.ServingRank;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
@@ -23,6 +26,7 @@ import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.probe.ProbeRunner;
+import io.ssyncd.node.readiness.StateTracker;
 import io.ssyncd.node.readiness.Withdrawal;
 import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -56,6 +60,10 @@ public final class HealthPart implements Health {
    */
   private static final Duration MAX_AGE = Duration.ofSeconds(3);
 
+  private static final String LACKS_STATE = "the member lacks the cluster's state";
+
+  private final StateTracker state = new StateTracker();
+  private final boolean hadStateAtStart;
   private final ProbeRunner probes;
   private final ProbeMonitor probeMonitor;
   private final ServingRecord servingRecord;
@@ -132,6 +140,11 @@ public final class HealthPart implements Health {
     Readiness starting = Readiness.catchingUp("the member is starting", 0, Duration.ZERO);
     MemberReadiness first = MemberReadiness.of(Map.of(MemberReadiness.DAEMON, starting));
     result = new CachedReadiness(first, first, runtime.nanoTime());
+    hadStateAtStart = !cluster.replica().freshness().wasNeverUpToDate();
+    state.update(
+        new StateTracker.Facts(
+            hadStateAtStart, /* quorum= */ false, /* proxyLostState= */ false, /* inSync= */ false),
+        runtime.nanoTime());
     warnings.addAll(Section.PROBES, () -> probeMonitor.overview().warnings(runtime.now()));
     warnings.add(Section.HOST, track::warning);
     warnings.add(Section.HOST, this::guardNotice);
@@ -234,15 +247,74 @@ public final class HealthPart implements Health {
 
   @Override
   public Optional<String> findReasonToWithdraw() {
+    Optional<String> unfit = findReasonToBeUnfit();
+    if (unfit.isPresent()) {
+      return unfit;
+    }
+    return state.isAwaitingState(runtime.nanoTime())
+        ? Optional.of(LACKS_STATE)
+        : compareWithOtherBalancers(isRefilling());
+  }
+
+  @Override
+  public ServingRank servingRank() {
+    if (findReasonToBeUnfit().isPresent()) {
+      return ServingRank.UNFIT;
+    }
+    ServingRank rank = state.rank();
+    // A stalled node thread has not updated the rank.
+    boolean stalled = runtime.nanoTime() - result.computedAtNanos() >= MAX_AGE.toNanos();
+    return rank == ServingRank.CURRENT && (stalled || isRefilling()) ? ServingRank.STALE : rank;
+  }
+
+  private Optional<String> findReasonToBeUnfit() {
     if (context.mustNotServe()) {
       return Optional.of(
           "the member is " + (context.config().witness() ? "a witness" : "in maintenance mode"));
     }
+    if (state.rank() == ServingRank.EMPTY
+        && (context.raft().isRefusedByBalancer()
+            || Withdrawal.anyServesWithState(otherBalancers(), feeds.isActiveActive()))) {
+      return Optional.of(LACKS_STATE);
+    }
+    return compareWithOtherBalancers(/* refilling= */ false);
+  }
+
+  private Optional<String> compareWithOtherBalancers(boolean refilling) {
     return Withdrawal.findReason(
         localReadiness().without(MemberReadiness.MAINTENANCE),
         feeds.isActiveActive(),
-        feeds.findActiveActiveEndpoint().filter(ActiveActiveEndpoint::isRefilling).isPresent(),
-        cluster.members().readinessOfOtherBalancers(context.name()));
+        refilling,
+        otherBalancers());
+  }
+
+  private List<MemberReadiness> otherBalancers() {
+    return cluster.members().readinessOfOtherBalancers(context.name());
+  }
+
+  private boolean isRefilling() {
+    return feeds.findActiveActiveEndpoint().filter(ActiveActiveEndpoint::isRefilling).isPresent();
+  }
+
+  private void trackState(MemberReadiness own, long nowNanos) {
+    LogStatus log = context.raft().status();
+    Readiness.Impact proxy = own.readinessFor(Kind.HAPROXY.word()).impact();
+    boolean hasState =
+        (hadStateAtStart || cluster.replica().isCaughtUp())
+            && context.raft().replicaState() != ReplicaState.REMOVED;
+    boolean inSync =
+        replication.mayExchangeRecords()
+            && log.appliedIndex() >= log.commitIndex()
+            && proxy != Readiness.Impact.DELAY
+            && !Lists.any(feeds.allFeeds(), HealthPart::isUnwrittenHaproxy);
+    state.update(
+        new StateTracker.Facts(
+            hasState, log.quorum(), proxy == Readiness.Impact.OUTAGE || isRefilling(), inSync),
+        nowNanos);
+  }
+
+  private static boolean isUnwrittenHaproxy(LocalFeed local) {
+    return local.feed().kind() == Kind.HAPROXY && local.isProxyEmptyAfterRestart();
   }
 
   public void stopProbes() {
@@ -279,6 +351,7 @@ public final class HealthPart implements Health {
       }
     }
     MemberReadiness own = MemberReadiness.of(subjects);
+    trackState(own, now);
     servingRecord.update(appearsToServe(own), runtime.currentTimeMillis());
     Readiness ofCluster =
         readinessOfClusterConnectivity()

@@ -245,13 +245,20 @@ public final class ClusterMemberView {
    *
    * @param ownState this member's promotion state
    * @param ownReadiness this member's readiness, which is newer than its published status message
+   * @param ownWithdrawal why this member's /ready fails, or null
    */
   public List<NodeStatus.MemberStatus> buildMemberStatuses(
-      LogStatus status, NodeState ownState, MemberReadiness ownReadiness) {
+      LogStatus status,
+      NodeState ownState,
+      MemberReadiness ownReadiness,
+      @Nullable String ownWithdrawal) {
     List<MemberInfo> all = listMembers();
     Map<String, MemberReadiness> readiness = readinessByMember(all, ownReadiness);
     return all.stream()
-        .map(known -> buildMemberStatus(known, status, ownState, readiness.get(known.name())))
+        .map(
+            known ->
+                buildMemberStatus(
+                    known, status, ownState, readiness.get(known.name()), ownWithdrawal))
         .toList();
   }
 
@@ -362,7 +369,8 @@ public final class ClusterMemberView {
       MemberInfo memberInfo,
       LogStatus status,
       NodeState ownState,
-      @Nullable MemberReadiness readiness) {
+      @Nullable MemberReadiness readiness,
+      @Nullable String ownWithdrawal) {
     LogMember member = memberInfo.member();
     boolean isSelf = member.name().equals(self);
     Long applied = null;
@@ -392,22 +400,24 @@ public final class ClusterMemberView {
         isSelf ? ownState : promotionStateIfReachable(memberInfo),
         readiness,
         memberInfo.lastServed(),
-        isSelf || member.reachable() ? describeBalancer(memberInfo, lagMs) : null);
+        isSelf || member.reachable() ? describeBalancer(memberInfo, lagMs, ownWithdrawal) : null);
   }
 
   private NodeStatus.@Nullable BalancerStatus describeBalancer(
-      MemberInfo member, @Nullable Long applyLagMs) {
+      MemberInfo member, @Nullable Long applyLagMs, @Nullable String ownWithdrawal) {
     MemberStatusMessage message = member.statusMessage();
     MemberStatusMessage.ActiveActive active = message == null ? null : message.activeActive();
     if (active == null) {
       return null;
     }
     Optional<String> reason =
-        Withdrawal.findReason(
-            member.readiness(),
-            /* activeActive= */ true,
-            active.refilling(),
-            readinessOfOtherBalancers(member.name()));
+        member.name().equals(self)
+            ? Optional.ofNullable(ownWithdrawal)
+            : Withdrawal.findReason(
+                member.readiness(),
+                /* activeActive= */ true,
+                active.refilling(),
+                readinessOfOtherBalancers(member.name()));
     return new NodeStatus.BalancerStatus(
         reason.orElse(null), Math.max(active.lagMs(), applyLagMs == null ? 0 : applyLagMs));
   }

@@ -55,6 +55,20 @@ public final class Withdrawal {
         : Optional.empty();
   }
 
+  /** Returns whether one of the balancers reports that it serves with the cluster's state. */
+  public static boolean anyServesWithState(
+      Collection<MemberReadiness> balancers, boolean activeActive) {
+    return balancers.stream()
+        .filter(member -> !member.isInMaintenance())
+        .anyMatch(
+            member ->
+                member.resourcesWithProblems().keySet().stream()
+                    .noneMatch(
+                        subject ->
+                            subject.equals(MemberReadiness.DAEMON)
+                                || isOnClientPath(subject, activeActive)));
+  }
+
   private static boolean canServe(MemberReadiness member, boolean activeActive) {
     return !member.isInMaintenance() && findOutage(member, activeActive).isEmpty();
   }

@@ -56,8 +56,7 @@ record NodeStatusAssembler(
   NodeStatus currentStatus() {
     LogStatus now = context.raft().status();
     LeaderPromotion.Snapshot view = replication.promotion();
-    List<NodeStatus.MemberStatus> all =
-        cluster.members().buildMemberStatuses(now, view.state(), health.reportedReadiness());
+    List<NodeStatus.MemberStatus> all = memberStatuses(now, view);
     DigestReport compared = cluster.digests().latestReport();
     List<Warning> warnings = new ArrayList<>(warnings(now, view, all, compared));
     warnings.addAll(FaultReport.warningsFor(cluster.members().faultReportsOfPeers(), warnings));
@@ -89,11 +88,18 @@ record NodeStatusAssembler(
   List<Warning> ownWarnings() {
     LogStatus now = context.raft().status();
     LeaderPromotion.Snapshot view = replication.promotion();
-    return warnings(
-        now,
-        view,
-        cluster.members().buildMemberStatuses(now, view.state(), health.reportedReadiness()),
-        cluster.digests().latestReport());
+    return warnings(now, view, memberStatuses(now, view), cluster.digests().latestReport());
+  }
+
+  private List<NodeStatus.MemberStatus> memberStatuses(
+      LogStatus now, LeaderPromotion.Snapshot view) {
+    return cluster
+        .members()
+        .buildMemberStatuses(
+            now,
+            view.state(),
+            health.reportedReadiness(),
+            health.findReasonToWithdraw().orElse(null));
   }
 
   private NodeStatus.AddressStatus vipStatus() {

@@ -54,6 +54,16 @@ class WithdrawalTest {
   }
 
   @Test
+  void onlyABalancerThatHasCaughtUpIsKnownToServeWithTheState() {
+    List<MemberReadiness> others =
+        List.of(
+            DOWN, BEHIND, outageOf(MemberReadiness.DAEMON), outageOf(MemberReadiness.MAINTENANCE));
+    assertThat(Withdrawal.anyServesWithState(others, true)).isFalse();
+    assertThat(Withdrawal.anyServesWithState(List.of(outageOf("http f1")), false)).isFalse();
+    assertThat(Withdrawal.anyServesWithState(List.of(DOWN, outageOf("cluster")), true)).isTrue();
+  }
+
+  @Test
   void aRefillWithdrawsOnlyIfAnotherBalancerIsFilled() {
     assertThat(Withdrawal.findReason(HEALTHY, true, true, List.of(BEHIND, HEALTHY))).isPresent();
     assertThat(Withdrawal.findReason(HEALTHY, true, true, List.of(BEHIND, DOWN))).isEmpty();

@@ -205,6 +205,10 @@ final class ActiveGuideSite implements AutoCloseable {
         .reload();
   }
 
+  String readKeepalivedLog(TestClusterMember member) {
+    return keepaliveds.get(daemons.members().indexOf(member)).readLog();
+  }
+
   void setVrrpBlocked(boolean blocked) throws Exception {
     setBlocked(blocked, "112");
   }
@@ -233,7 +237,7 @@ final class ActiveGuideSite implements AutoCloseable {
         .callInNamespace(() -> send("127.0.0.1", "127.0.0.1", 7780, path, ""));
   }
 
-  private static Response send(String from, String host, int port, String path, String cookie)
+  static Response send(String from, String host, int port, String path, String cookie)
       throws IOException {
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(READ_TIMEOUT_MILLIS);

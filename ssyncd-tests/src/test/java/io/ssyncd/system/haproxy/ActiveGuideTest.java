@@ -70,6 +70,9 @@ class ActiveGuideTest {
   /** Both examples withdraw a balancer whose check has failed for this long. */
   private static final Duration DETECTION_TIME = Duration.ofSeconds(4);
 
+  /** How long a balancer keeps its VIP without a daemon. */
+  private static final Duration VIP_GRACE = Duration.ofSeconds(30);
+
   private final List<AutoCloseable> resources = new ArrayList<>();
   private final Map<String, String> serverByCookie = new HashMap<>();
   private final Random random = new Random(1);
@@ -113,6 +116,7 @@ class ActiveGuideTest {
           .until(
               () -> member.sendRequest(ControlSocketClient.newRequest("status")).exitCode() == 0);
     }
+    await().untilAsserted(() -> assertChecksPassOnlyOn(ALL));
     awaitServing(ALL);
   }
 
@@ -338,15 +342,97 @@ class ActiveGuideTest {
   }
 
   @Test
-  void balancerWithHungDaemonKeepsServingAndLimiting() throws Exception {
+  void balancerWithHungDaemonLosesTheUpstreamsClientsFirstAndItsVipLater() throws Exception {
     TestClusterMember leader = daemons.awaitLeader();
     leader.suspend();
     try {
-      assertAllKeepServing();
-      assertLimitsOwnTraffic(List.of(leader.name()));
+      await().untilAsserted(() -> assertServing(Setup.L4_BALANCER, allBut(leader)));
+      assertServing(Setup.KEEPALIVED, ALL);
+      assertLimitsOwnTraffic(Setup.KEEPALIVED, List.of(leader.name()));
+      await()
+          .atMost(DaemonCluster.TIMEOUT.plus(VIP_GRACE))
+          .untilAsserted(() -> assertServing(allBut(leader)));
+      assertNoClientMoved();
     } finally {
       leader.resume();
     }
+  }
+
+  @Test
+  void daemonsRestartMovesNoVipAndNoNewClientOfTheUpstreamBalancer() throws Exception {
+    TestClusterMember member = daemons.followers().get(0);
+    String keepalivedLog = site.readKeepalivedLog(member);
+    CompletableFuture<Void> restart =
+        CompletableFuture.runAsync(
+            () -> {
+              member.stop();
+              member.start();
+              await().until(() -> check(member, "/ready").status() == 200);
+            });
+    while (!restart.isDone()) {
+      String cookie = "restart-" + requestCount;
+      String server = visit(Setup.L4_BALANCER, "/login?" + cookie, "").server();
+      for (String name : allBut(member)) {
+        HaproxyProcess haproxy = site.haproxy(daemons.member(name));
+        await()
+            .atMost(Duration.ofSeconds(10))
+            .until(() -> haproxy.command("show table shop key " + cookie).contains(" key="));
+      }
+      for (int i = 0; i < ALL.size(); i++) {
+        assertThat(visit(Setup.L4_BALANCER, "/", cookie).server()).isEqualTo(server);
+      }
+    }
+    restart.join();
+    assertThat(member.readDaemonLog()).contains("for the upstream balancer to withdraw");
+    assertThat(site.readKeepalivedLog(member).substring(keepalivedLog.length()))
+        .doesNotContain("balancer_ready", "Entering");
+  }
+
+  @Test
+  void haproxyThatStartsBeforeItsDaemonGetsNoClientsUntilItIsFilled() throws Exception {
+    TestClusterMember member = daemons.followers().get(0);
+    member.kill();
+    site.haproxy(member).close();
+    try {
+      awaitServing(allBut(member));
+      site.startHaproxy(member);
+      assertKeepServing(allBut(member));
+    } finally {
+      member.start();
+    }
+    await().until(() -> check(member, "/ready").status() == 200);
+    assertThat(site.haproxy(member).entryCount("shop"))
+        .isGreaterThanOrEqualTo(serverByCookie.size());
+    awaitServing(ALL);
+    assertNoClientMoved();
+  }
+
+  @Test
+  void removedOrUnjoinedHostGetsNoClientsUntilItIsAdded() throws Exception {
+    TestClusterMember leader = daemons.awaitLeader();
+    TestClusterMember member = daemons.followers().get(0);
+    ctl(leader, 0, "member", "remove", member.name());
+    try {
+      await().until(() -> site.getFromDaemon(member, "/ready").text().contains("rank: 1"));
+      awaitServing(allBut(member));
+
+      member.kill();
+      member.deleteDataDirectory();
+      member.start();
+      await()
+          .until(
+              () -> {
+                Response response = site.getFromDaemon(member, "/ready");
+                assertThat(response.status()).isEqualTo(503);
+                // This rank has no time limit.
+                return response.text().contains("rank: 1");
+              });
+      assertKeepServing(allBut(member));
+    } finally {
+      ctl(leader, 0, "member", "add", member.name(), member.raftHostAndPort());
+    }
+    awaitHealthy();
+    assertNoClientMoved();
   }
 
   @Test
@@ -354,20 +440,25 @@ class ActiveGuideTest {
     daemons.killAll();
     try {
       assertAllKeepServing();
-      assertLimitsOwnTraffic(ALL);
+      for (Setup setup : Setup.values()) {
+        assertLimitsOwnTraffic(setup, ALL);
+      }
     } finally {
       daemons.start();
     }
-    // Daemons that start together must not withdraw their working balancers.
+    // Daemons that start together must not move a VIP, or leave the upstream balancer without a
+    // target.
     await()
         .until(
             () -> {
-              assertAllChecksPass();
+              assertServing(Setup.KEEPALIVED, ALL);
+              assertThat(visit(Setup.L4_BALANCER, "/", "").status()).isEqualTo(200);
               return daemons.statuses().stream()
                       .filter(its -> its.path("quorum").asBoolean())
                       .count()
                   == ALL.size();
             });
+    awaitHealthy();
     assertAllKeepServing();
   }
 
@@ -446,21 +537,31 @@ class ActiveGuideTest {
 
   private void assertServing(List<String> balancers) throws Exception {
     for (Setup setup : Setup.values()) {
-      Set<String> reached = new TreeSet<>();
-      for (int i = 0; i < 2 * ALL.size(); i++) {
-        reached.add(visit(setup, "/", "").balancer());
-      }
-      assertThat(reached).as("balancers behind %s", setup).containsExactlyElementsOf(balancers);
+      assertServing(setup, balancers);
     }
   }
 
-  private void assertAllChecksPass() throws Exception {
+  private void assertServing(Setup setup, List<String> balancers) throws Exception {
+    Set<String> reached = new TreeSet<>();
+    for (int i = 0; i < 2 * ALL.size(); i++) {
+      reached.add(visit(setup, "/", "").balancer());
+    }
+    assertThat(reached).as("balancers behind %s", setup).containsExactlyElementsOf(balancers);
+  }
+
+  private void assertChecksPassOnlyOn(List<String> balancers) throws Exception {
     for (TestClusterMember member : daemons.members()) {
-      assertThat(check(member, "/ready").status()).as("/ready of %s", member.name()).isEqualTo(200);
+      assertThat(check(member, "/ready").status())
+          .as("/ready of %s", member.name())
+          .isEqualTo(balancers.contains(member.name()) ? 200 : 503);
     }
   }
 
   private void assertAllKeepServing() throws Exception {
+    assertKeepServing(ALL);
+  }
+
+  private void assertKeepServing(List<String> balancers) throws Exception {
     // A failed request or assertion ends the wait at once, instead of restarting the period.
     Awaitility.await()
         .pollInSameThread()
@@ -468,8 +569,8 @@ class ActiveGuideTest {
         .during(DETECTION_TIME)
         .until(
             () -> {
-              assertAllChecksPass();
-              assertServing(ALL);
+              assertChecksPassOnlyOn(balancers);
+              assertServing(balancers);
               return true;
             });
     assertNoClientMoved();
@@ -491,15 +592,10 @@ class ActiveGuideTest {
     }
   }
 
-  private void assertLimitsOwnTraffic(List<String> balancers) throws Exception {
-    for (Setup setup : Setup.values()) {
-      List<String> admitting =
-          sendAndListAdmitting(setup, unusedClient(), ALL.size() * (LIMIT + 10));
-      for (String name : balancers) {
-        assertThat(Collections.frequency(admitting, name))
-            .as("%s, %s", setup, name)
-            .isEqualTo(LIMIT);
-      }
+  private void assertLimitsOwnTraffic(Setup setup, List<String> balancers) throws Exception {
+    List<String> admitting = sendAndListAdmitting(setup, unusedClient(), ALL.size() * (LIMIT + 10));
+    for (String name : balancers) {
+      assertThat(Collections.frequency(admitting, name)).as("%s, %s", setup, name).isEqualTo(LIMIT);
     }
   }
 

@@ -76,6 +76,7 @@ final class ActiveBalancer implements AutoCloseable {
     config = replace(config, "store http_req_rate", "store http_req_cnt,http_req_rate");
     // With the default interval of 2 s, a server's death and return would take a whole round.
     config = replace(config, ":8080 check", ":8080 check inter 400ms");
+    config = config.replaceAll("10\\.0\\.0\\.(\\d:8404)", BalancerNetwork.PREFIX + "$1");
     for (int i = 0; i < ExampleHaproxy.SERVERS.size(); i++) {
       config = replace(config, "10.1.0." + (11 + i), ExampleHaproxy.SERVERS.get(i));
     }
