@@ -30,10 +30,12 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The leader's servers are the reference, so differing names and addresses never make the leader
  * unready. Only a backend that is down on the leader and up elsewhere can move leadership.
+ * Active-active balancers all serve, so each also reports the servers that it cannot use and any
+ * other can. That does not affect its readiness.
  *
  * <p>Nothing is reported for a server that is down everywhere, or that an operator has put into
- * maintenance on the leader. {@link LocalServices} decides about servers on the balancers
- * themselves.
+ * maintenance on an active-standby leader. {@link LocalServices} decides about servers on the
+ * balancers themselves.
  *
  * <p>Addresses are compared in a table's own backend, in backends whose servers the entries name,
  * and in backends that have the same machines under the same names. Other backends are compared
@@ -58,8 +60,17 @@ final class ServerComparison {
   private final GracePeriod.PerKey<String> downGrace = new GracePeriod.PerKey<>(OUTAGE_DELAY);
   private boolean hasDifferences;
 
-  /** How a server of the leader differs here, and whether {@code srvkey addr} would help. */
-  private record Difference(String text, boolean sameAddressExists) {}
+  /**
+   * How a server of another balancer differs here.
+   *
+   * @param unusable whether it is missing or down, and not merely at another address
+   * @param sameAddressExists whether {@code srvkey addr} would help
+   */
+  private record Difference(String text, boolean unusable, boolean sameAddressExists) {
+    Difference comparedWith(String member) {
+      return new Difference(text + " but in use on " + member, unusable, sameAddressExists);
+    }
+  }
 
   ServerComparison(
       MapGlobs perHostAddresses, MapGlobs ignoreHealth, Set<String> establishedServices) {
@@ -85,26 +96,62 @@ final class ServerComparison {
       long nowNanos,
       Findings to) {
     compareHealth(servers, ownAddresses, others, nowNanos, to);
-    SortedMap<String, Difference> differences = findDifferences(lookup, others, keysByTable);
+    SortedMap<String, Difference> differences = new TreeMap<>();
+    Inventory leader = others.leaderInventory();
+    if (leader != null) {
+      differences.putAll(findDifferences(lookup, leader, keysByTable));
+    }
+    SortedSet<String> fromLeader = new TreeSet<>(differences.keySet());
+    boolean activeActive = others.inventories().values().stream().anyMatch(Inventory::activeActive);
+    if (activeActive && !servers.isEmpty()) {
+      addServersThatOthersUse(servers, lookup, others, keysByTable, differences);
+    }
     hasDifferences |= !differences.isEmpty();
     differentGrace.retainExpired(differences.keySet(), nowNanos);
+    fromLeader.retainAll(differences.keySet());
     if (!differences.isEmpty()) {
       boolean srvkeyHelps = differences.values().stream().anyMatch(Difference::sameAddressExists);
       to.add(
           HaproxyWarning.HAPROXY_SERVERS_DIFFER,
-          "After a failover from %s to this host, clients would reach other servers: %s.%s"
+          "%s: %s.%s"
               .formatted(
-                  others.leader(),
+                  activeActive
+                      ? "This balancer moves clients to other servers"
+                      : "After a failover from %s to this host, clients would reach other servers"
+                          .formatted(others.leader()),
                   Findings.list(differences.values().stream().map(Difference::text).toList()),
                   srvkeyHelps
                       ? " The same addresses exist here under other names. Add \"srvkey addr\" to"
                           + " the stick-table line on all balancers."
                       : ""),
-          Readiness.notReady(
-              "HAProxy servers are missing, down or at other addresses than on the leader%s: %s"
-                  .formatted(
-                      srvkeyHelps ? " (use srvkey addr)" : "",
-                      Findings.list(differences.keySet()))));
+          fromLeader.isEmpty()
+              ? Readiness.READY
+              : Readiness.notReady(
+                  "HAProxy servers are missing, down or at other addresses than on the leader%s: %s"
+                      .formatted(
+                          srvkeyHelps ? " (use srvkey addr)" : "", Findings.list(fromLeader))));
+    }
+  }
+
+  /** Leaves out differing addresses, because the followers report those against the leader's. */
+  private void addServersThatOthersUse(
+      List<Server> servers,
+      ServerLookup ours,
+      OtherBalancers others,
+      Map<String, Set<String>> keysByTable,
+      SortedMap<String, Difference> found) {
+    List<List<Server>> compared = new ArrayList<>(List.of(servers));
+    for (Map.Entry<String, Inventory> member : others.inventories().entrySet()) {
+      List<Server> theirs = member.getValue().servers();
+      if (theirs != null && !compared.contains(theirs)) {
+        compared.add(theirs);
+        findDifferences(ours, member.getValue(), keysByTable).entrySet().stream()
+            .filter(each -> each.getValue().unusable())
+            .forEach(
+                each ->
+                    found.putIfAbsent(
+                        each.getKey(), each.getValue().comparedWith(member.getKey())));
+      }
     }
   }
 
@@ -253,16 +300,15 @@ final class ServerComparison {
   }
 
   private SortedMap<String, Difference> findDifferences(
-      ServerLookup ours, OtherBalancers others, Map<String, Set<String>> keysByTable) {
+      ServerLookup ours, Inventory other, Map<String, Set<String>> keysByTable) {
     SortedMap<String, Difference> found = new TreeMap<>();
-    Inventory leader = others.leaderInventory();
-    List<Server> leaderServers = leader == null ? null : leader.servers();
-    if (leader == null || leaderServers == null) {
+    List<Server> theirServers = other.servers();
+    if (theirServers == null) {
       return found;
     }
-    ServerLookup theirs = new ServerLookup(leaderServers, leader.formerServers(), keysByTable);
+    ServerLookup theirs = new ServerLookup(theirServers, other.formerServers(), keysByTable);
     SortedSet<String> tables = new TreeSet<>(keysByTable.keySet());
-    tables.retainAll(leader.tableSizes().keySet());
+    tables.retainAll(other.tableSizes().keySet());
     for (String table : tables) {
       for (String backend : theirs.backendsOf(table)) {
         for (String key : keysByTable.getOrDefault(table, Set.of())) {
@@ -298,7 +344,8 @@ final class ServerComparison {
         key.equals(there.name())
             && ours.hasAddress(there.backend(), there.address())
             && (here == null || !haveSameAddress(here, there));
-    return new Difference(there.fullName() + " " + text, srvkeyHelps);
+    return new Difference(
+        there.fullName() + " " + text, here == null || isSameMachine(there, here), srvkeyHelps);
   }
 
   private boolean isSameMachine(Server there, Server here) {

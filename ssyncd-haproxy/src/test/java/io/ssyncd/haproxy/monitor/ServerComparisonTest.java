@@ -27,6 +27,7 @@ class ServerComparisonTest {
   private final ServerComparison comparison =
       new ServerComparison(
           new MapGlobs(List.of("cache*")), new MapGlobs(List.of("acme")), Set.of());
+  private boolean activeActive;
 
   /** Parses servers such as {@code shop/a=10.0.0.1:80!DOWN}, and numbers them in each backend. */
   private static List<Server> servers(String text) {
@@ -39,10 +40,10 @@ class ServerComparisonTest {
     return servers;
   }
 
-  private static Inventory inventory(List<Server> servers, String... tables) {
+  private Inventory inventory(List<Server> servers, String... tables) {
     TreeMap<String, Integer> sizes = new TreeMap<>();
     List.of(tables).forEach(table -> sizes.put(table, 1000));
-    return new Inventory(sizes, servers, List.of(), StickRules.NONE, false);
+    return new Inventory(sizes, servers, List.of(), StickRules.NONE, activeActive);
   }
 
   private Findings compareAt(
@@ -127,6 +128,28 @@ class ServerComparisonTest {
           """)
   void harmlessDifferencesAreNotReported(String here, String there, String keys) {
     assertThat(compareLasting(/* leading= */ false, here, there, keys).warnings()).isEmpty();
+    activeActive = true;
+    assertThat(compareLasting(/* leading= */ true, here, there, keys).warnings()).isEmpty();
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          s/a=10.0.0.1:80                          | s/b is missing here but in use on lb2.
+          s/a=10.0.0.1:80 s/b=10.0.0.2:80!DOWN     | s/b is down here but in use on lb2.
+          s/a=10.0.0.1:80 s/b=10.0.0.2:80!DISABLED | s/b is in maintenance here but in use on lb2.
+          s/a=10.0.0.1:80 s/b=10.0.0.9:80          | ''
+          """)
+  void activeActiveLeaderNamesAServerThatItCannotUseAndStaysReady(String here, String expected) {
+    activeActive = true;
+
+    Findings found =
+        compareLasting(/* leading= */ true, here, "s/a=10.0.0.1:80 s/b=10.0.0.2:80", "a b");
+
+    assertThat(text(found).replaceFirst(".*: ", "")).isEqualTo(expected);
+    assertThat(found.readiness()).isEqualTo(Readiness.READY);
   }
 
   @ParameterizedTest
