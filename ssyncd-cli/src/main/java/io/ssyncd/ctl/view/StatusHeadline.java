@@ -12,6 +12,7 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
 import java.util.ArrayList;
@@ -68,6 +69,11 @@ final class StatusHeadline {
     }
     if (status.warnings().stream().anyMatch(each -> INCOMPLETE_CHECKS.contains(each.code()))) {
       sentences.add("The notices below name what is not checked or not replicated.");
+    }
+    if (status.warnings().stream()
+        .map(WarningView::toWarning)
+        .anyMatch(HaproxyWarning.HAPROXY_HOLD_MISSING::matches)) {
+      sentences.add("A reload of HAProxy can move clients or skip bans, as a notice below says.");
     }
     if (!status.awaited().isEmpty()) {
       sentences.add("Members of an older release do not report all their faults.");

@@ -254,6 +254,8 @@ class LayoutsTest {
     ObjectNode unchecked = readyStatus();
     unchecked.putArray("warnings").addObject().put("code", "haproxy-servers-unchecked");
     assertThat(headline(unchecked, ExitCode.OK)).contains("what is not checked");
+    unchecked.putArray("warnings").addObject().put("code", "haproxy-hold-missing");
+    assertThat(headline(unchecked, ExitCode.OK)).contains("A reload of HAProxy can move clients");
     assertThat(headline(healthyStatus(2, 0), ExitCode.OK)).contains("too small");
     assertThat(headline(healthyStatus(3, 0), ExitCode.OK)).contains("does not report readiness");
     ObjectNode planned = readyStatus();

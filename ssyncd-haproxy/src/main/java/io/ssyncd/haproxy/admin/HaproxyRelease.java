@@ -1,9 +1,11 @@
 package io.ssyncd.haproxy.admin;
 
+import java.util.Arrays;
 import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +31,15 @@ public record HaproxyRelease(String branch, int patch) {
         ? new HaproxyRelease(
             matcher.group(1), Integer.parseInt(Objects.requireNonNullElse(matcher.group(2), "0")))
         : null;
+  }
+
+  /** Compares this release with a version of up to three numbers, such as {@code 3.2}. */
+  public boolean isAtLeast(String version) {
+    return Arrays.compare(numbersOf(branch + "." + patch), numbersOf(version)) >= 0;
+  }
+
+  private static int[] numbersOf(String version) {
+    return Stream.of(version.split("\\.", -1)).mapToInt(Integer::parseInt).toArray();
   }
 
   /**

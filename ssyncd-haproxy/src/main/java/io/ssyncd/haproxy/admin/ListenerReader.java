@@ -144,7 +144,8 @@ public final class ListenerReader {
             .toList());
   }
 
-  private static String expand(String word, String environment) {
+  /** Replaces the variables in a word with their values in the output of {@code show env}. */
+  static String expand(String word, String environment) {
     return VARIABLE
         .matcher(word)
         .replaceAll(

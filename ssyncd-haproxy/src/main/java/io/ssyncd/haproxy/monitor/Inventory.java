@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.monitor;
 
+import io.ssyncd.haproxy.admin.Backends;
 import io.ssyncd.haproxy.admin.Server;
 import io.ssyncd.haproxy.admin.StickRules;
 import java.io.BufferedOutputStream;
@@ -32,6 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param rules the rules of the replicated tables; null if they are unknown
  * @param activeActive whether {@code haproxy.mode} is active-active
  * @param establishedServices see {@link LocalServices}; empty from release 1.2.0
+ * @param backends null from releases before 2.0.0, and if HAProxy has no commands for backends
  */
 public record Inventory(
     SortedMap<String, Integer> tableSizes,
@@ -39,7 +41,8 @@ public record Inventory(
     List<Server> formerServers,
     @Nullable StickRules rules,
     boolean activeActive,
-    Set<String> establishedServices) {
+    Set<String> establishedServices,
+    @Nullable Backends backends) {
   private static final int MAX_DECODED_BYTES = 16 << 20;
   private static final List<Server.Health> HEALTHS = List.of(Server.Health.values());
 
@@ -50,6 +53,16 @@ public record Inventory(
       @Nullable StickRules rules,
       boolean activeActive) {
     this(tableSizes, servers, formerServers, rules, activeActive, Set.of());
+  }
+
+  public Inventory(
+      SortedMap<String, Integer> tableSizes,
+      @Nullable List<Server> servers,
+      List<Server> formerServers,
+      @Nullable StickRules rules,
+      boolean activeActive,
+      Set<String> establishedServices) {
+    this(tableSizes, servers, formerServers, rules, activeActive, establishedServices, null);
   }
 
   public Inventory withoutServers() {
@@ -71,16 +84,25 @@ public record Inventory(
       to.writeBoolean(rules != null);
       writeRules(rules == null ? StickRules.NONE : rules, to);
       to.writeBoolean(activeActive);
-      if (!establishedServices.isEmpty()) {
-        to.writeInt(establishedServices.size());
-        for (String backend : new TreeSet<>(establishedServices)) {
-          to.writeUTF(backend);
-        }
+      if (!establishedServices.isEmpty() || backends != null) {
+        writeNames(establishedServices, to);
+      }
+      if (backends != null) {
+        writeNames(backends.published(), to);
+        writeNames(backends.added(), to);
+        writeNames(backends.withdrawn(), to);
       }
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
     return bytes.toByteArray();
+  }
+
+  private static void writeNames(Set<String> names, DataOutputStream to) throws IOException {
+    to.writeInt(names.size());
+    for (String name : new TreeSet<>(names)) {
+      to.writeUTF(name);
+    }
   }
 
   private static void writeServers(List<Server> servers, DataOutputStream to) throws IOException {
@@ -123,17 +145,27 @@ public record Inventory(
     boolean hasRules = from.readBoolean();
     StickRules rules = readRules(from);
     boolean activeActive = from.readBoolean();
-    Set<String> established = new HashSet<>();
-    for (int left = from.available() > 0 ? from.readInt() : 0; left > 0; left--) {
-      established.add(from.readUTF());
-    }
+    Set<String> established = from.available() > 0 ? readNames(from) : Set.of();
+    Backends backends =
+        from.available() > 0
+            ? new Backends(readNames(from), readNames(from), readNames(from))
+            : null;
     return new Inventory(
         tableSizes,
         hasServers ? servers : null,
         formerServers,
         hasRules ? rules : null,
         activeActive,
-        established);
+        established,
+        backends);
+  }
+
+  private static Set<String> readNames(DataInputStream from) throws IOException {
+    Set<String> names = new HashSet<>();
+    for (int left = from.readInt(); left > 0; left--) {
+      names.add(from.readUTF());
+    }
+    return names;
   }
 
   private static StickRules readRules(DataInputStream from) throws IOException {

@@ -14,6 +14,7 @@
  *   <li>{@code show table}: Before a process's first write. Gives each table's {@code size}.
  *   <li>{@code show servers state}: About once a second. Gives the servers' names, IDs, addresses
  *       and health.
+ *   <li>{@code show stat}: Every two seconds, from HAProxy 3.4. Gives the published backends.
  *   <li>{@code show table NAME}: In place of the periodic read, from 5,000 entries. Lists the keys,
  *       using about a tenth of a core.
  *   <li>{@code set var proc.ssyncd_filled}: After a process's first write. Ends the hold.

@@ -90,6 +90,10 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
     return started.equals(appliedProcess);
   }
 
+  public OverrideConfig config() {
+    return config;
+  }
+
   public BalancerSurvey survey() {
     return survey;
   }

@@ -44,6 +44,7 @@ class ProbedBalancersTest {
       """
       frontend secure
           bind :443 ssl crt %s
+          http-request lua.ssyncd-wait unless { var(proc.ssyncd_filled) -m found }
           http-request deny unless { ssl_fc_sni shop.example }
           http-request track-sc0 src table rates
           default_backend secure
