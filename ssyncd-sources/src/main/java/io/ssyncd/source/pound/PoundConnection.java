@@ -66,6 +66,9 @@ public final class PoundConnection {
   /** Confined to the reader thread. */
   private int framesInLastRead;
 
+  /** Confined to the reader thread. */
+  private @Nullable PoundEventDrain drain;
+
   private volatile boolean stopRequested;
   private volatile @Nullable SessionDumpEndDetector dump;
   private volatile @Nullable Dump lastDump;
@@ -183,6 +186,19 @@ public final class PoundConnection {
    * @throws MalformedFrameException if Pound sends invalid data
    */
   void readLoop(ByteBuffer buffer, DumpHandler onDump) throws IOException {
+    try (PoundEventDrain started = socket.startEventDrain(config.farm())) {
+      drain = started;
+      readFrames(buffer, onDump);
+    }
+  }
+
+  private void confirmNothingDiscarded() throws IOException {
+    if (drain != null) {
+      drain.confirmNothingDiscarded();
+    }
+  }
+
+  private void readFrames(ByteBuffer buffer, DumpHandler onDump) throws IOException {
     EventReadPacer pacer = new EventReadPacer(System.nanoTime());
     while (!stopRequested && !frameTruncated) {
       SessionDumpEndDetector activeDump = dump;
@@ -190,9 +206,9 @@ public final class PoundConnection {
           socket
               .queueInspectorForReaderThread()
               .awaitReadable(activeDump == null ? IDLE_WAIT_MS : DUMP_WAIT_MS);
-      int bytes = 0;
+      int bytes = ready == 0 ? 0 : socket.read(buffer.clear());
+      confirmNothingDiscarded();
       if (ready != 0) {
-        bytes = socket.read(buffer.clear());
         if (bytes < 0) {
           return;
         }
@@ -233,6 +249,8 @@ public final class PoundConnection {
     if (done == null) {
       return true;
     }
+    // The socket can also be empty because the rest of the dump was discarded.
+    confirmNothingDiscarded();
     sendsBeforeLastDump = sendsBeforeDump;
     lastDump = done;
     dump = null;

@@ -10,10 +10,16 @@ import java.nio.file.Path;
 import java.time.Duration;
 import jnr.constants.platform.Errno;
 import jnr.enxio.channels.Native;
+import jnr.ffi.LibraryLoader;
+import jnr.ffi.Runtime;
+import jnr.ffi.annotations.Out;
+import jnr.ffi.types.size_t;
+import jnr.ffi.types.ssize_t;
 import jnr.unixsocket.Credentials;
 import jnr.unixsocket.UnixSocketAddress;
 import jnr.unixsocket.UnixSocketChannel;
 import jnr.unixsocket.UnixSocketOptions;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A connected UNIX stream socket in blocking mode, with a write timeout.
@@ -24,6 +30,16 @@ import jnr.unixsocket.UnixSocketOptions;
 final class PoundSocket implements Closeable {
   /** The maximum time that a single write or connect call blocks. */
   static final Duration SEND_TIMEOUT = Duration.ofMillis(200);
+
+  private static final int MSG_DONTWAIT = 0x40;
+
+  /** The interface is public because jnr-ffi generates its implementation. */
+  public interface LibC {
+    @ssize_t
+    int recv(int fd, @Out ByteBuffer into, @size_t long length, int flags);
+  }
+
+  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
 
   private final UnixSocketChannel channel;
   private final SocketQueueInspector queue;
@@ -78,6 +94,11 @@ final class PoundSocket implements Closeable {
         : Character.toLowerCase(message.charAt(0)) + message.substring(1);
   }
 
+  /** See {@link PoundEventDrain#start}. */
+  @Nullable PoundEventDrain startEventDrain(String farm) throws IOException {
+    return PoundEventDrain.start(farm, channel.getFD());
+  }
+
   /** Returns the credentials of the process that listens on the socket. */
   Credentials peerCredentials() throws IOException {
     return channel.getOption(UnixSocketOptions.SO_PEERCRED);
@@ -108,20 +129,22 @@ final class PoundSocket implements Closeable {
   }
 
   /**
-   * Reads the available bytes.
+   * Reads the available bytes. It never blocks, because a {@link PoundEventDrain} can take the
+   * bytes that a poll has announced.
    *
    * @param into a direct buffer, whose position is advanced
    * @return the number of bytes read, 0 if none are available, or -1 at the end of the stream
    */
   int read(ByteBuffer into) throws IOException {
-    int n = Native.read(channel.getFD(), into);
+    int n = LIBC.recv(channel.getFD(), into, into.remaining(), MSG_DONTWAIT);
     if (n > 0) {
+      into.position(into.position() + n);
       return n;
     }
     if (n == 0) {
       return -1;
     }
-    Errno error = Native.getLastError();
+    Errno error = Errno.valueOf(Runtime.getRuntime(LIBC).getLastError());
     return switch (error) {
       case EAGAIN, EWOULDBLOCK -> 0;
       case ECONNRESET -> -1;
