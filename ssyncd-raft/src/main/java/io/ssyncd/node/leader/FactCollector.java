@@ -238,7 +238,8 @@ final class FactCollector {
             monitor.isKeepalivedUnexpectedlyStopped(),
             monitor.hasVrrpFaultUnrelatedToTrackFile(),
             track.isGuarded(),
-            track.isLeftToGuard()),
+            track.isLeftToGuard(),
+            track.isVipFailing()),
         peers,
         transfer,
         stalled);

@@ -248,6 +248,7 @@ public final class LeadershipPart implements Leadership {
       decision = policy.decide(facts, last.state(), collector.now());
       last = decision;
       health.trackFile().set(decision.track(), facts.vip().here());
+      health.trackFile().setVipUnattended(facts.isVipUnattended());
       if (decision.transferTo() != null) {
         lastTransfer = transfer;
       }

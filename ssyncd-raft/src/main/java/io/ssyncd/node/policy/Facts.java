@@ -1,5 +1,6 @@
 package io.ssyncd.node.policy;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import java.util.List;
@@ -24,6 +25,17 @@ public record Facts(
       }
     }
     return null;
+  }
+
+  /** Returns whether no balancer with a working daemon is known to hold the VIP. */
+  public boolean isVipUnattended() {
+    return vip.absent()
+        && !Lists.any(
+            peers,
+            peer ->
+                peer.holdsVip()
+                    && peer.reachable()
+                    && !peer.readiness().readinessFor(MemberReadiness.DAEMON).isProblem());
   }
 
   /**
@@ -79,6 +91,7 @@ public record Facts(
    *     daemon
    * @param leftToGuard whether the guard still decides, because this daemon has just started or has
    *     hung
+   * @param failing whether the guard has found that the VIP no longer serves clients
    */
   public record Vip(
       boolean here,
@@ -87,7 +100,8 @@ public record Facts(
       boolean keepalivedStopped,
       boolean keepalivedFault,
       boolean guarded,
-      boolean leftToGuard) {}
+      boolean leftToGuard,
+      boolean failing) {}
 
   /**
    * Another member, as its last status message describes it. The message outlives the member's

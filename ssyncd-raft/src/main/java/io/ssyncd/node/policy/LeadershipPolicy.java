@@ -10,6 +10,7 @@ import static io.ssyncd.node.vip.TrackFile.DEGRADED;
 import static io.ssyncd.node.vip.TrackFile.FORCE_FAULT;
 import static io.ssyncd.node.vip.TrackFile.LAST_RESORT;
 import static io.ssyncd.node.vip.TrackFile.NOT_READY;
+import static io.ssyncd.node.vip.TrackFile.OUTBIDDING;
 import static io.ssyncd.node.vip.TrackFile.READY;
 import static io.ssyncd.node.vip.TrackFile.STANDING_BY;
 
@@ -42,7 +43,11 @@ import org.jspecify.annotations.Nullable;
  * NOT_READY (0), BEHIND (-25), CANNOT_SERVE_ALL (-50) and FORCE_FAULT (-254). With the last one,
  * the host never holds the VIP. The hosts' own priorities only break ties. While a daemon does not
  * work, keepalived's guard writes HOLDER_WITHOUT_DAEMON (12) on the VIP holder, and FORCE_FAULT or
- * LAST_RESORT (-37) on a standby.
+ * LAST_RESORT (-37) on a standby. Both write OUTBIDDING (62) to take a VIP that serves no clients.
+ *
+ * <p>The VIP must not depend on a successful handover. The strict gate therefore stays closed only
+ * while a leader can be expected to serve; see {@code isBehindGate}. Once it is open, keepalived
+ * moves the VIP by the members' ranks, wherever leadership is.
  *
  * <p>{@link MemberReadinessRanking} compares members. From worst to least bad, a member can be
  * unable to serve at all, have an outage of one farm, have failed a handover, lose sessions, or
@@ -102,6 +107,9 @@ public final class LeadershipPolicy {
 
   /** A transfer often fails only because an election is running, so the first retry comes soon. */
   private static final long FIRST_RETRY_DELAY = 250;
+
+  /** The time in which a leader with an outage normally hands over, after the fault delay. */
+  private static final long HANDOVER_TIME = 2_000;
 
   private static final long SECOND = 1_000;
   private static final long MINUTE = 60_000;
@@ -197,6 +205,7 @@ public final class LeadershipPolicy {
       updateTimers();
       updateLocalSessions();
       this.own = readinessWithoutFutileFaults();
+      updateGate();
     }
 
     Decision run() {
@@ -342,10 +351,13 @@ public final class LeadershipPolicy {
     /**
      * A leader with a fault that has lasted for the fault delay hands over to a strictly better
      * member, so handovers cannot form a cycle. The pause doubles with each such handover, up to a
-     * minute. A leader that is about to hand over does not take the VIP, which would move it twice.
+     * minute. Leadership then keeps returning, probably because the better member fails as the
+     * leader, so only an outage causes a handover in the next ten minutes. A leader that is about
+     * to hand over does not take the VIP, which would move it twice.
      */
     private void unreadyLeader() {
-      Peer better = raft.leads() ? betterLeader(resource -> true) : null;
+      boolean resting = state.unreadyPause == MINUTE && !hasImpact(Impact.OUTAGE);
+      Peer better = raft.leads() && !resting ? betterLeader(resource -> true) : null;
       if (better == null) {
         return;
       }
@@ -513,11 +525,12 @@ public final class LeadershipPolicy {
     /**
      * A leader takes the VIP when it is promoted, and at the deadline at the latest. With problems
      * it still ranks above the followers, unless one of them can serve more clients. Behind the
-     * strict gate even such a follower is in FAULT, so the leader keeps the VIP until it hands
-     * over.
+     * strict gate even such a follower is in FAULT, so the leader keeps the VIP until the handover
+     * is overdue.
      */
     private void leader() {
-      if (!(isPromoted() || isPastDeadline()) || (!settings.strictGate() && othersServeMore())) {
+      boolean yields = othersServeMore() && (!settings.strictGate() || isHandoverOverdue());
+      if (!(isPromoted() || isPastDeadline()) || yields) {
         return;
       }
       if (!isPromoted()) {
@@ -565,6 +578,10 @@ public final class LeadershipPolicy {
      * When the quorum has been lost for the deadline, even a member behind the strict gate may take
      * the VIP. It waits for the write of its replica, but at most for a second deadline. The gate
      * stays open for a member that was serving.
+     *
+     * <p>If another member was already missing, an election may be impossible, and that member's
+     * guard is about to take the VIP with older sessions. A standby whose proxies hold its replica
+     * therefore does not wait.
      */
     private void openGate() {
       boolean writing = settings.strictGate() && !local.restoreEnded();
@@ -572,6 +589,8 @@ public final class LeadershipPolicy {
           || (!raft.quorum() && local.restored())) {
         trackByRank(
             "there has been no quorum for promotion.deadline, so this member may serve alone");
+      } else if (!raft.quorum() && state.takesOverWithoutElection) {
+        trackByRank("the leader and another member are missing, so this member may serve alone");
       }
     }
 
@@ -606,7 +625,13 @@ public final class LeadershipPolicy {
       }
     }
 
+    /** A rank takes only a free VIP, but a VIP that serves no clients counts as free. */
     private void trackByRank(String whyIfBest) {
+      if (vip.failing() && facts.isVipUnattended() && !hasImpact(Impact.OUTAGE)) {
+        claimVip(
+            OUTBIDDING, "the VIP has stopped responding, and its holder has no working daemon");
+        return;
+      }
       int rank = rank();
       track(
           rank,
@@ -870,6 +895,26 @@ public final class LeadershipPolicy {
               != null;
     }
 
+    private boolean hasImpact(Impact impact) {
+      return own.subjects().values().stream().anyMatch(each -> each.impact() == impact);
+    }
+
+    /**
+     * Returns whether this member follows a leader that would serve fewer clients. The leader need
+     * not be reachable, because its status also arrives through a one-way firewall.
+     */
+    private boolean servesMoreThanLeader() {
+      Peer leader = facts.peer(raft.leader());
+      return leader != null
+          && raft.quorum()
+          && (leader.witness() || hasFewerOutages(own, leader.readiness()));
+    }
+
+    /** Returns whether a leader that serves fewer clients than another member is still leading. */
+    private boolean isHandoverOverdue() {
+      return now - state.handoverDueSince >= HANDOVER_TIME;
+    }
+
     /** Returns the value of a standby that is not held in FAULT. */
     private int rank() {
       if (!settings.vipFollowsLeader() || state.faults.isEmpty()) {
@@ -899,8 +944,14 @@ public final class LeadershipPolicy {
      * it takes the VIP. The strict gate closes only if preemption cannot work: a holder with an
      * outage may tie with that leader at priority 1, and without VRRP both hold the VIP. A former
      * leader counts as a holder until its next poll, because the VIP can arrive during a pause.
+     *
+     * <p>The gate is open while a handover is overdue. The leader and the followers notice that
+     * independently, so it needs no message that a firewall could drop.
      */
     private boolean isBehindGate() {
+      if (isHandoverOverdue()) {
+        return false;
+      }
       // A daemon that restarts in a loop can keep resetting the timers of the other rules.
       if (vip.guarded() && now - state.quorumUnsteadySince >= 2 * settings.deadline()) {
         return false;
@@ -910,8 +961,7 @@ public final class LeadershipPolicy {
               || !(vip.here() || vip.outdated())
               || now - state.vipTwiceSince >= PREEMPTION_TIME
               || (now - state.otherLeaderPromotedSince >= PREEMPTION_TIME
-                  && own.subjects().values().stream()
-                      .anyMatch(each -> each.impact() == Impact.OUTAGE)));
+                  && hasImpact(Impact.OUTAGE)));
     }
 
     // The updates of the state, which precede the rules.
@@ -950,7 +1000,10 @@ public final class LeadershipPolicy {
       }
       state.peersReplicateSince =
           since(!anyPeer(Peer::mayServeUnreplicated), state.peersReplicateSince);
+      boolean outbid =
+          state.vipLeftAt == now && state.faults.keySet().stream().anyMatch(Fault::isOutage);
       if (vip.leftToGuard()
+          || outbid
           || now - state.noQuorumSince >= settings.minOutage()
           || now - state.replicatedAt > 2 * settings.deadline()) {
         state.replicatedAt = NEVER;
@@ -977,8 +1030,27 @@ public final class LeadershipPolicy {
           state.retryDelay = 0;
         }
       }
-      if (now - state.unreadyHandoverAt >= 2 * MINUTE) {
+      if (now - state.unreadyHandoverAt >= (state.unreadyPause == MINUTE ? 10 : 2) * MINUTE) {
         state.unreadyPause = 0;
+      }
+    }
+
+    /** Tracks the conditions under which the strict gate has no leader to wait for. */
+    private void updateGate() {
+      state.worseLeaderSince = since(servesMoreThanLeader(), state.worseLeaderSince);
+      state.handoverDueSince =
+          since(
+              raft.leads()
+                  ? othersServeMore()
+                  : now - state.worseLeaderSince >= settings.faultDelay(),
+              state.handoverDueSince);
+      if (raft.quorum()) {
+        state.takesOverWithoutElection =
+            isFollower()
+                && local.caughtUp()
+                && !hasImpact(Impact.DELAY)
+                && !hasImpact(Impact.OUTAGE)
+                && anyPeer(peer -> !peer.reachable() && !peer.ledRecently());
       }
     }
 
@@ -1025,7 +1097,8 @@ public final class LeadershipPolicy {
      * Tracks this member's faults, and counts the handovers that were futile. A fault that appears
      * under leadership and goes with it would probably befall the next leader too. The count ends
      * if the fault also occurs on the follower, if it stays away from a leader for a minute, or
-     * after ten minutes as a follower.
+     * after ten minutes as a follower. An outage is never counted, because a leader that ignored it
+     * would keep the VIP with a dead proxy.
      */
     private void updateFaults() {
       Map<Fault, Long> before = state.faults;
@@ -1049,7 +1122,7 @@ public final class LeadershipPolicy {
         if (steppedDown) {
           before.forEach(
               (fault, start) -> {
-                if (start >= state.leaderSince) {
+                if (start >= state.leaderSince && !fault.isOutage()) {
                   futile.merge(fault, 1, Integer::sum);
                 }
               });
@@ -1082,7 +1155,11 @@ public final class LeadershipPolicy {
   }
 
   /** A readiness problem of one resource, such as a farm. */
-  private record Fault(String resource, int severity) {}
+  private record Fault(String resource, int severity) {
+    boolean isOutage() {
+      return severity == MemberReadinessRanking.OUTAGE;
+    }
+  }
 
   /** Whether this host has sessions that no other member knows. */
   private enum LocalSessions {
@@ -1122,10 +1199,15 @@ public final class LeadershipPolicy {
     private @Nullable String holder;
     private long holderSince = NEVER;
     private long peersReplicateSince = NEVER;
+    private long worseLeaderSince = NEVER;
+    private long handoverDueSince = NEVER;
+
+    /** Whether this member was a filled standby, and another was missing, at the last quorum. */
+    private boolean takesOverWithoutElection;
 
     /**
-     * When a leader last ingested. A start, a hang, a quorum outage or twice the deadline resets it
-     * to NEVER.
+     * When a leader last ingested. A start, a hang, a quorum outage, twice the deadline, or the
+     * loss of the VIP during an outage resets it to NEVER.
      */
     private long replicatedAt = NEVER;
 

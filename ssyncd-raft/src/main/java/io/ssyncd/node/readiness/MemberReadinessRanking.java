@@ -24,7 +24,8 @@ public final class MemberReadinessRanking {
    */
   private static final int FAILED_HANDOVER = 3;
 
-  static final int OUTAGE = 4;
+  /** The {@link #severity} of a resource that serves no clients. */
+  public static final int OUTAGE = 4;
 
   /**
    * The severity of an outage that affects all farms on a host: the host cannot take the VIP, its

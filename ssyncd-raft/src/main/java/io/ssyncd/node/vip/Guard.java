@@ -20,8 +20,11 @@ import org.slf4j.LoggerFactory;
 /**
  * Observes the guard, {@code ssyncd-alive guard}, which keepalived runs once a second to write the
  * track file while the daemon does not work. Each run rewrites a state file of five lines: the
- * uptime and the guard's timers, the VIP, its port, the data directory, and a program that it
- * lacks.
+ * uptime with the guard's timers and findings, the VIP, its port, the data directory, and a program
+ * that it lacks.
+ *
+ * <p>While the file with the suffix {@code .watch} exists, the guard requests the VIP although this
+ * daemon works, and reports a VIP that fails. The guard of release 1.3.0 ignores that file.
  *
  * <p>One thread calls {@link #poll}; any thread may call the other methods.
  */
@@ -43,6 +46,7 @@ final class Guard {
   private final NodeConfig.Promotion promotion;
   private final Path dataDirectory;
   private final Path stateFile;
+  private final Path watchFile;
   private final KeepalivedFiles files;
   private final HeartbeatFile heartbeat;
   private volatile boolean running;
@@ -57,6 +61,7 @@ final class Guard {
     this.promotion = promotion;
     this.dataDirectory = dataDirectory.toAbsolutePath().normalize();
     this.stateFile = heartbeat.sibling(".guard");
+    this.watchFile = heartbeat.sibling(".watch");
     this.heartbeat = heartbeat;
   }
 
@@ -68,6 +73,25 @@ final class Guard {
   void poll() {
     state = readCurrentState();
     running = !state.isEmpty() && isVip(state.get(1));
+  }
+
+  /** Returns whether the VIP has stopped serving, although this host would probably serve. */
+  boolean isVipFailing() {
+    List<String> lines = state;
+    return running && !lines.isEmpty() && lines.get(0).contains(" vip-fails");
+  }
+
+  void setWatchingVip(boolean watching) {
+    try {
+      if (watching && running && !files.exists(watchFile)) {
+        files.replace(watchFile, 1);
+      } else if (!watching && files.exists(watchFile)) {
+        files.delete(watchFile);
+      }
+    } catch (IOException e) {
+      // The heartbeat is in the same directory, and its failure is logged as a warning.
+      log.debug("Cannot update {}.", watchFile, e);
+    }
   }
 
   /** Returns the lines of the state file, or none if it is missing, invalid or outdated. */

@@ -26,6 +26,9 @@ public final class TrackFile {
   /** The track value of a leader that has a quorum and has restored all records. */
   public static final int READY = 100;
 
+  /** The track value that takes a VIP that serves no clients from any holder but a ready leader. */
+  public static final int OUTBIDDING = 62;
+
   /** The track value of a member that can serve clients, but may lack some sticky sessions. */
   public static final int DEGRADED = 50;
 

@@ -46,6 +46,7 @@ public final class TrackFileUpdater {
 
   private final AtomicBoolean holdsVip = new AtomicBoolean();
   private final AtomicBoolean unweighted = new AtomicBoolean();
+  private volatile boolean vipUnattended;
   private volatile boolean closed;
 
   public TrackFileUpdater(
@@ -137,6 +138,16 @@ public final class TrackFileUpdater {
     }
   }
 
+  /** Sets without blocking whether the guard must watch the VIP, because no daemon does. */
+  public void setVipUnattended(boolean unattended) {
+    vipUnattended = unattended;
+  }
+
+  /** Returns whether the guard has found that the VIP no longer serves clients. */
+  public boolean isVipFailing() {
+    return guard != null && guard.isVipFailing();
+  }
+
   /** Returns whether keepalived runs the guard. */
   public boolean isGuarded() {
     return guard != null && guard.isRunning();
@@ -167,6 +178,7 @@ public final class TrackFileUpdater {
   private void refresh() {
     if (guard != null) {
       guard.poll();
+      guard.setWatchingVip(vipUnattended);
     }
     write();
   }

@@ -12,11 +12,11 @@ final class FailOpenInvariants {
   /** The guard notices any change within this time: the heartbeat's limit, and one request. */
   private static final long REACTION_TIME = 3_000;
 
-  /**
-   * Allows for the grace period after a boot, and for a daemon that crashes just before its gate
-   * opens.
-   */
-  private static final long MAX_OUTAGE = SimulatedGuard.BOOT_GRACE_PERIOD + 15_000;
+  /** Allows for a strict gate that opens after twice the deadline. */
+  private static final long MAX_OUTAGE = 25_000;
+
+  /** Allows for a hung daemon's heartbeat, keepalived's check of the proxy, and the guard's bid. */
+  private static final long MAX_OUTAGE_WITHOUT_DAEMON = 10_000;
 
   /** A VIP that moves through FAULT is on no host for 3.6 advertisement intervals. */
   private static final long MAX_GAP = 500;
@@ -35,6 +35,7 @@ final class FailOpenInvariants {
   private final long[] vipResponded;
 
   private long lastServed;
+  private long lastExcused;
   private long takenAt;
   private long releasedAt = NEVER;
 
@@ -69,6 +70,7 @@ final class FailOpenInvariants {
     int holders = 0;
     boolean served = false;
     boolean possible = false;
+    boolean possibleWithoutDaemon = false;
     for (SimulatedMember host : cluster.members) {
       int i = host.index;
       boolean holds = cluster.keepalived.holdsVip(host);
@@ -77,6 +79,7 @@ final class FailOpenInvariants {
       // Of two hosts that lack different farms, neither is better.
       possible |= canServe(host) && host.proxyDownSince == NEVER;
       daemonWorked[i] = host.isActive() ? Math.min(now, host.daemon.stalledSince) : daemonWorked[i];
+      possibleWithoutDaemon |= canServe(host) && now - daemonWorked[i] > REACTION_TIME;
       inService[i] = host.maintenance ? inService[i] : now;
       if (holds || !cluster.keepalived.vipRespondsTo(host)) {
         vipWasSilent[i] = now;
@@ -93,6 +96,10 @@ final class FailOpenInvariants {
     if ((served && holders == 1) || !possible || isPartitioned()) {
       lastServed = now;
     }
+    lastExcused = served || !possibleWithoutDaemon ? now : Math.max(lastExcused, lastServed);
+    require(
+        now - lastExcused <= MAX_OUTAGE_WITHOUT_DAEMON,
+        "The VIP is not served, although a host without a daemon has a working proxy.");
     releasedAt = holders > 0 ? NEVER : releasedAt;
     require(
         now - lastServed <= MAX_OUTAGE, "The VIP is not on exactly one host with a working proxy.");
@@ -124,10 +131,7 @@ final class FailOpenInvariants {
   }
 
   private static boolean canServe(SimulatedMember host) {
-    return host.powered
-        && !host.settings.witness()
-        && !host.maintenance
-        && host.webDownSince == NEVER;
+    return host.powered && !host.settings.witness() && !host.maintenance && host.servesWeb();
   }
 
   private static void require(boolean condition, String violation) {

@@ -195,7 +195,10 @@ final class Invariants {
     // A leader whose proxy fails keepalived's check has priority 1, which preempts no holder.
     boolean outranked =
         leader != null && leader.guard != null && leader.webDownSince != SimulatedMember.NEVER;
+    // If every leader's proxy fails, the VIP stays on a follower between the handovers.
+    boolean relieved = able == null && leader != null && leader.hasOutage() && !holder.hasOutage();
     if (leader != null
+        && !relieved
         && !outranked
         && !leader.equals(holder)
         && holder.daemon != null

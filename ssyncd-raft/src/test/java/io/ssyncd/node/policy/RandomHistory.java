@@ -58,11 +58,54 @@ final class RandomHistory {
     if (random.nextInt(3) == 0) {
       checkPlannedHandover();
     } else if (cluster.failOpen.apply()) {
-      if (random.nextBoolean()) {
-        failDaemonsProxiesAndHosts();
-      } else {
-        checkThatSessionsSurviveWithoutDaemons();
+      switch (random.nextInt(5)) {
+        case 0, 1 -> failDaemonsProxiesAndHosts();
+        case 2, 3 -> checkThatSessionsSurviveWithoutDaemons();
+        default -> breakTheHoldersFarm();
       }
+    }
+  }
+
+  /**
+   * A holder whose farm fails loses the VIP to a working balancer, whichever daemons run, and even
+   * if no handover succeeds.
+   */
+  private void breakTheHoldersFarm() {
+    for (SimulatedMember member : cluster.members) {
+      script.execute("repair " + member.name);
+    }
+    script.execute("settle");
+    if (random.nextBoolean()) {
+      script.execute("drop-transfers");
+    }
+    for (SimulatedMember member : cluster.members) {
+      if (member.daemon != null && random.nextInt(3) == 0) {
+        script.execute(pick(List.of("kill ", "pause ")) + member.name);
+      }
+    }
+    script.execute("wait " + (20_000 + random.nextInt(20_000)) + "ms");
+    SimulatedMember holder = pickMember(cluster.keepalived::holdsVip);
+    if (holder == null
+        || pickMember(
+                other ->
+                    !other.equals(holder)
+                        && other.powered
+                        && !other.maintenance
+                        && !other.settings.witness())
+            == null) {
+      return;
+    }
+    // Where leadership follows the VIP, a working daemon leaves the decision to keepalived's
+    // checks.
+    boolean onlyChecks = !cluster.vipFollowsLeader() && holder.isActive();
+    String fault = onlyChecks ? "down" : pick(List.of("down", "unreachable"));
+    script.execute("fault " + holder.name + " web " + fault);
+    // A slow successor may use the whole deadline.
+    boolean slow = pickMember(member -> member.promotionTime > 1_000) != null;
+    script.execute(slow ? "wait 15s" : "wait 9s");
+    for (int second = 0; second < 30; second++) {
+      script.execute("expect served yes");
+      script.execute("wait 1s");
     }
   }
 

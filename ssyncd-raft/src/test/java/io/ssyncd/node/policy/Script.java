@@ -69,7 +69,9 @@ final class Script {
         cluster.maxMessageDelay = millis(words[1]);
         cluster.lossPercent = Integer.parseInt(words[2].replace("%", ""));
       }
+      case "drop-transfers" -> cluster.dropsTransfers = true;
       case "heal" -> {
+        cluster.dropsTransfers = false;
         Arrays.fill(cluster.segment, 0);
         Arrays.stream(cluster.blocked).forEach(row -> Arrays.fill(row, false));
       }
@@ -224,6 +226,10 @@ final class Script {
                   : cluster.keepalived.holders().stream()
                       .map(holder -> holder.name)
                       .collect(Collectors.joining(","));
+          case "served" ->
+              cluster.keepalived.holders().stream().anyMatch(SimulatedMember::servesWeb)
+                  ? "yes"
+                  : "no";
           case "vip-moves" -> String.valueOf(cluster.keepalived.moves);
           case "leader-changes" -> String.valueOf(cluster.raft.leaderChanges);
           case "verdict" -> verdict;

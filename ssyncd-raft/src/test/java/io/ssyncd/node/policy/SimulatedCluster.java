@@ -37,6 +37,9 @@ final class SimulatedCluster {
   long maxMessageDelay = 50;
   int lossPercent;
 
+  /** Whether a firewall drops the requests for a transfer, while Raft and status messages pass. */
+  boolean dropsTransfers;
+
   /** When leadership or the VIP last moved, or a transfer started. */
   long lastChange;
 

@@ -9,8 +9,9 @@ import io.ssyncd.node.vip.TrackFile;
  */
 final class SimulatedGuard {
   static final long HEARTBEAT_LIMIT = 1_750;
-  static final long GRACE_PERIOD = 12_000;
-  static final long BOOT_GRACE_PERIOD = 30_000;
+  static final long GRACE_PERIOD = 900;
+  private static final long BOOT_TIME = 30_000;
+  private static final long FAILURE_LIMIT = 4_000;
   private static final long RECOVERY_TIME = 30_000;
 
   private final SimulatedCluster cluster;
@@ -19,6 +20,18 @@ final class SimulatedGuard {
   private long silentSince = NEVER;
   private long downSince = NEVER;
   private long downUntil = -NEVER;
+  private long booted = -NEVER;
+  private long failingSince = NEVER;
+  private long lastBid = -NEVER;
+
+  /** Whether the VIP has responded since this host last held it. */
+  private boolean hasSeenResponse;
+
+  /** Whether the daemon asks the guard to watch the VIP. */
+  boolean watching;
+
+  /** The finding that the daemon reads. */
+  boolean vipFails;
 
   /** The time at which the heartbeat expires. */
   long heartbeatExpiry = -NEVER;
@@ -50,12 +63,26 @@ final class SimulatedGuard {
       silentSince = NEVER;
       downSince = NEVER;
     }
-    if (afterBoot && now >= heartbeatExpiry) {
-      silentSince = now + BOOT_GRACE_PERIOD - GRACE_PERIOD;
-    } else if (!cluster.keepalived.holdsVip(host)
-        && (now >= heartbeatExpiry || downSince != NEVER)) {
-      silentSince =
-          cluster.keepalived.vipRespondsTo(host) ? NEVER : silentSince == NEVER ? now : silentSince;
+    boolean works = now < heartbeatExpiry;
+    booted = works ? -NEVER : booted;
+    vipFails = false;
+    if (cluster.keepalived.holdsVip(host)) {
+      hasSeenResponse = false;
+      failingSince = NEVER;
+    } else if (afterBoot && !works) {
+      silentSince = now;
+      booted = now;
+    } else if (works && downSince == NEVER && hasSeenResponse && !watching) {
+      failingSince = NEVER;
+    } else if (cluster.keepalived.vipRespondsTo(host)) {
+      hasSeenResponse = true;
+      silentSince = NEVER;
+      failingSince = NEVER;
+      booted = -NEVER;
+    } else {
+      silentSince = Math.min(silentSince, now);
+      failingSince = hasSeenResponse ? Math.min(failingSince, now) : NEVER;
+      vipFails = now - failingSince >= FAILURE_LIMIT && host.servesWeb();
       if (cluster.keepalived.holders().isEmpty() && !host.maintenance) {
         requestEnd = now + 700;
         return;
@@ -67,27 +94,42 @@ final class SimulatedGuard {
   private void writeValue(long now) {
     boolean ownsFile = !host.settings.vipFollowsLeader();
     int holderValue = ownsFile ? 36 : TrackFile.HOLDER_WITHOUT_DAEMON;
-    boolean holder =
-        cluster.keepalived.holdsVip(host) && (now >= heartbeatExpiry || downSince != NEVER);
-    silentSince = holder ? -NEVER : silentSince;
+    boolean holder = cluster.keepalived.holdsVip(host);
+    silentSince = holder && (now >= heartbeatExpiry || downSince != NEVER) ? -NEVER : silentSince;
     if (host.maintenance) {
       write(TrackFile.FORCE_FAULT);
     } else if (now >= heartbeatExpiry) {
       downSince = now - downUntil < 2_500 ? downSince : now;
       downUntil = now;
+      int value = holderValue;
       if (!holder) {
-        write(now - silentSince >= GRACE_PERIOD ? TrackFile.LAST_RESORT : TrackFile.FORCE_FAULT);
-      } else if (host.track == TrackFile.LAST_RESORT) {
-        write(TrackFile.BEHIND);
+        // The script reads its clock at the start of a run.
+        long silence = nextRun - 1_000 - silentSince;
+        value = silence >= GRACE_PERIOD ? TrackFile.LAST_RESORT : TrackFile.FORCE_FAULT;
+      } else if (host.track == TrackFile.LAST_RESORT || now - booted < BOOT_TIME) {
+        value = TrackFile.BEHIND;
       } else if (ownsFile && host.track != holderValue && now - downSince < 2_500) {
-        write(
-            now - downSince < 900 && host.daemon == null ? TrackFile.NOT_READY : TrackFile.BEHIND);
-      } else {
-        write(holderValue);
+        value =
+            now - downSince < 900 && host.daemon == null ? TrackFile.NOT_READY : TrackFile.BEHIND;
       }
+      write(outbid(value, 2_000, now));
     } else if (ownsFile) {
-      write(holder && host.track == holderValue ? holderValue : TrackFile.NOT_READY);
+      boolean returned = holder && downSince != NEVER && host.track == holderValue;
+      int value = returned ? holderValue : TrackFile.NOT_READY;
+      write(holder || watching ? outbid(value, 0, now) : value);
     }
+  }
+
+  private int outbid(int value, long delay, long now) {
+    int bid = TrackFile.OUTBIDDING + (host.settings.vipFollowsLeader() ? 0 : 24);
+    if (cluster.keepalived.holdsVip(host)) {
+      return now - lastBid < 4_000 ? bid + 12 : value;
+    }
+    if (vipFails && now - failingSince >= FAILURE_LIMIT + delay) {
+      lastBid = now;
+      return bid;
+    }
+    return value;
   }
 
   private void write(int value) {

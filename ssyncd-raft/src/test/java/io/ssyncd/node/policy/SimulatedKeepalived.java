@@ -58,7 +58,7 @@ final class SimulatedKeepalived {
     for (SimulatedMember other : cluster.members) {
       if (other.index != host.index
           && holdsVip(other)
-          && other.webDownSince == SimulatedMember.NEVER
+          && other.servesWeb()
           && cluster.sharesSegment(host, other)) {
         return true;
       }

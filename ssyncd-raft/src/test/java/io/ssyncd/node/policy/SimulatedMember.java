@@ -21,6 +21,7 @@ final class SimulatedMember {
   static final Map<String, Readiness> FAULTS =
       Map.of(
           "down", Readiness.unavailable("the proxy is down"),
+          "unreachable", Readiness.unavailable("the proxy reaches no backend"),
           "failed", Readiness.unavailable("the last handover to this member failed"),
           "lacks-backend", Readiness.notReady("the proxy lacks a backend"),
           "no-events", Readiness.notReplicating("the proxy sends no session events"),
@@ -123,8 +124,15 @@ final class SimulatedMember {
     return daemon != null && daemon.pausedSince == NEVER;
   }
 
+  /** Returns whether clients of the farm "web" would be served. */
+  boolean servesWeb() {
+    return webDownSince == NEVER && !FAULTS.get("unreachable").equals(faults.get("web"));
+  }
+
   boolean hasOutage() {
-    return proxyDownSince != NEVER || (cluster.raft.leads(this) && !faultsAsLeader.isEmpty());
+    return proxyDownSince != NEVER
+        || !servesWeb()
+        || (cluster.raft.leads(this) && !faultsAsLeader.isEmpty());
   }
 
   void onFaultsChanged() {
@@ -324,7 +332,11 @@ final class SimulatedMember {
                 stoppingSince != NEVER);
       }
       Decision before = decision;
-      decision = policy.decide(facts(), state, now - startedAt);
+      Facts facts = facts();
+      decision = policy.decide(facts, state, now - startedAt);
+      if (guard != null) {
+        guard.watching = facts.isVipUnattended();
+      }
       state = decision.state();
       if (before == null
           || before.rule() != decision.rule()
@@ -414,7 +426,14 @@ final class SimulatedMember {
               server.leads, server.leader, server.term, server.quorum, server.byFailover),
           local,
           new Facts.Vip(
-              seesVip, !seesVip, vipOutdated, false, false, guard != null, isLeftToGuard()),
+              seesVip,
+              !seesVip,
+              vipOutdated,
+              false,
+              false,
+              guard != null,
+              isLeftToGuard(),
+              guard != null && guard.vipFails),
           others,
           transfer,
           stalledSince != NEVER);

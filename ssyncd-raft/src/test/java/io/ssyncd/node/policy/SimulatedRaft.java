@@ -296,6 +296,7 @@ final class SimulatedRaft {
     boolean requested = target.equals(transfer.from) || cluster.canTalk(transfer.from, target);
     transfer.due = cluster.now + cluster.messageDelay();
     if (requested
+        && !cluster.dropsTransfers
         && leader != null
         && leads(leader)
         && cluster.canTalk(target, leader)

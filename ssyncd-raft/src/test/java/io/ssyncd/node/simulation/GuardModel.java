@@ -15,8 +15,9 @@ import java.util.List;
 final class GuardModel {
   private static final long HEARTBEAT_LIMIT = 175;
   private static final long LIMIT_WITHOUT_PROCESS = 60;
-  private static final long GRACE_PERIOD = 1_200;
-  private static final long BOOT_GRACE_PERIOD = 3_000;
+  private static final long GRACE_PERIOD = 90;
+  private static final long BOOT_TIME = 3_000;
+  private static final long FAILURE_LIMIT = 400;
   private static final long RECOVERY_TIME = 3_000;
   private static final long NEVER = Long.MAX_VALUE / 2;
 
@@ -27,10 +28,15 @@ final class GuardModel {
   private final Path heartbeatFile;
   private final Path stoppedFile;
   private final Path stateFile;
+  private final Path watchFile;
   private final File maintenanceFile;
   private boolean hasRun;
   private long silentSince = NEVER;
   private long downUntil = -NEVER;
+  private long booted = -NEVER;
+  private long failingSince = NEVER;
+  private long lastBid = -NEVER;
+  private boolean hasSeenResponse;
 
   GuardModel(Site site, Host host) {
     this.site = site;
@@ -39,6 +45,7 @@ final class GuardModel {
     this.heartbeatFile = Path.of(host.trackFile + ".alive");
     this.stoppedFile = Path.of(host.trackFile + ".stopped");
     this.stateFile = Path.of(host.trackFile + ".guard");
+    this.watchFile = Path.of(host.trackFile + ".watch");
     this.maintenanceFile = host.dataDirectory.resolve("out-of-service").toFile();
     this.process = site.simulator.newProcess(host.name);
     process.after(Duration.ofMillis(site.random().nextInt(1_000)), this::run);
@@ -59,9 +66,20 @@ final class GuardModel {
       silentSince = NEVER;
     }
     if (!hasRun && !daemonWorks && !host.holdsVip) {
-      silentSince = now + BOOT_GRACE_PERIOD - GRACE_PERIOD;
-    } else if (!daemonWorks || failedRecently) {
-      silentSince = host.holdsVip ? 0 : vipResponds() ? NEVER : Math.min(silentSince, now);
+      silentSince = now;
+      booted = now;
+    } else if (!daemonWorks
+        || failedRecently
+        || host.holdsVip
+        || !hasSeenResponse
+        || files.exists(watchFile)) {
+      boolean responds = !host.holdsVip && vipResponds();
+      silentSince = host.holdsVip ? 0 : responds ? NEVER : Math.min(silentSince, now);
+      hasSeenResponse = !host.holdsVip && (hasSeenResponse || responds);
+      failingSince = hasSeenResponse && !responds ? Math.min(failingSince, now) : NEVER;
+      booted = daemonWorks || responds ? -NEVER : booted;
+    } else {
+      failingSince = NEVER;
     }
     hasRun = true;
     if (host.node != null ? host.node.isOutOfService() : maintenanceFile.exists()) {
@@ -70,17 +88,30 @@ final class GuardModel {
       downUntil = now;
       publish(valueWithoutDaemon(now));
     }
+    String finding = now - failingSince >= FAILURE_LIMIT ? " vip-fails" : " -";
     files.writeLines(
-        stateFile, List.of(now + " - - -", Site.VIP, "80", host.dataDirectory.toString(), ""));
+        stateFile, List.of(now + finding, Site.VIP, "80", host.dataDirectory.toString(), ""));
   }
 
   private int valueWithoutDaemon(long now) {
     if (host.holdsVip) {
-      return host.trackValue == TrackFile.LAST_RESORT
-          ? TrackFile.BEHIND
-          : TrackFile.HOLDER_WITHOUT_DAEMON;
+      return now - lastBid < 400
+          ? TrackFile.OUTBIDDING + 12
+          : host.trackValue == TrackFile.LAST_RESORT || now - booted < BOOT_TIME
+              ? TrackFile.BEHIND
+              : TrackFile.HOLDER_WITHOUT_DAEMON;
     }
-    return now - silentSince >= GRACE_PERIOD ? TrackFile.LAST_RESORT : TrackFile.FORCE_FAULT;
+    if (now - failingSince >= FAILURE_LIMIT + 200) {
+      lastBid = now;
+      return TrackFile.OUTBIDDING;
+    }
+    boolean daemonIsStarting =
+        now - booted < BOOT_TIME
+            && host.process != null
+            && host.trackValue == TrackFile.FORCE_FAULT;
+    return now - silentSince >= GRACE_PERIOD && !daemonIsStarting
+        ? TrackFile.LAST_RESORT
+        : TrackFile.FORCE_FAULT;
   }
 
   private boolean vipResponds() {

@@ -5,6 +5,7 @@ import static io.ssyncd.node.vip.TrackFile.FORCE_FAULT;
 import static io.ssyncd.node.vip.TrackFile.HOLDER_WITHOUT_DAEMON;
 import static io.ssyncd.node.vip.TrackFile.LAST_RESORT;
 import static io.ssyncd.node.vip.TrackFile.NOT_READY;
+import static io.ssyncd.node.vip.TrackFile.OUTBIDDING;
 import static io.ssyncd.node.vip.TrackFile.READY;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -23,9 +24,12 @@ import java.nio.channels.ServerSocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -35,7 +39,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs the shipped script. The host "holds" 127.0.0.1, whereas 127.0.0.2 is reachable but on no
- * interface. The uptime stands still during a run, so that no result depends on the test's speed.
+ * interface, and appears to be behind a router. The uptime stands still during a run, so that no
+ * result depends on the test's speed.
  */
 @Tag("keepalived")
 @Tag("short")
@@ -48,6 +53,12 @@ class GuardTest {
   private Path heartbeat;
   private Path state;
   private boolean daemonWorks;
+  private final List<HttpServer> servers = new ArrayList<>();
+
+  @AfterEach
+  void stopServers() {
+    servers.forEach(server -> server.stop(0));
+  }
 
   @BeforeEach
   void leaveTheFilesOfAKilledLeader() throws IOException {
@@ -55,6 +66,16 @@ class GuardTest {
     Files.writeString(dir.resolve("ready.stopped"), "-254\n");
     heartbeat = Files.writeString(dir.resolve("ready.alive"), "1\n");
     state = dir.resolve("ready.guard");
+    replaceProgram(
+        "ip",
+        """
+        case $* in *'route get'*) echo "$4 via 127.0.0.9 dev lo src 127.0.0.3 uid 0" && exit ;; esac
+        PATH=${PATH#*:} exec ip "$@"
+        """);
+    replaceProgram("nft", "");
+    replaceProgram("systemctl", "");
+    // The daemons of other tests share this network namespace.
+    replaceProgram("xargs", "");
   }
 
   @Test
@@ -76,27 +97,103 @@ class GuardTest {
   }
 
   @Test
-  void standbyLeavesFaultOnlyWhileTheVipHasBeenSilentForTheGracePeriod() throws Exception {
-    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
-    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
-    advanceSeconds(15);
-    assertThat(guard(SILENT)).as("the longer period after a boot").isEqualTo(FORCE_FAULT);
-    advanceSeconds(15);
-    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
+  void standbyIsInFaultOnlyWhileTheVipResponds() throws Exception {
+    awaitResponse(serve("127.0.0.2", 0, new AtomicInteger(200)));
+    assertThat(Files.readString(track).strip()).isEqualTo("" + FORCE_FAULT);
 
-    HttpServer holder = HttpServer.create(new InetSocketAddress("127.0.0.2", 0), 0);
-    holder.start();
-    try {
-      await()
-          .until(
-              () ->
-                  guard("http://127.0.0.2:" + holder.getAddress().getPort() + "/") == FORCE_FAULT);
-    } finally {
-      holder.stop(0);
-    }
-    assertThat(guard(SILENT)).as("a new grace period").isEqualTo(FORCE_FAULT);
-    advanceSeconds(12);
+    assertThat(guard(SILENT)).as("the first request without a response").isEqualTo(FORCE_FAULT);
+    advanceSeconds(1);
     assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
+  }
+
+  @Test
+  void afterABootWaitsOnlyForADaemonThatIsStarting() throws Exception {
+    replaceProgram("systemctl", "echo 42");
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+    advanceSeconds(15);
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+
+    replaceProgram("systemctl", "");
+    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
+    guard(HELD);
+    assertThat(guard(HELD)).as("its proxy has no sessions").isEqualTo(BEHIND);
+    advanceSeconds(15);
+    assertThat(guard(HELD)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+  }
+
+  @Test
+  void afterABootStopsWaitingForADaemonThatNeverFinishesItsStart() throws Exception {
+    replaceProgram("systemctl", "echo 42");
+    guard(SILENT);
+    advanceSeconds(15);
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+    advanceSeconds(15);
+
+    assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
+  }
+
+  @Test
+  void aRunThatHangsEndsFault() throws Exception {
+    Files.writeString(state, "1 - - -\n");
+    assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
+    replaceProgram(
+        "curl",
+        "until grep -e -37 '%s' >'%s.seen'; do sleep 0.1; done; exit 7".formatted(track, track));
+
+    guard(SILENT);
+
+    assertThat(dir.resolve("ready.seen")).isNotEmptyFile();
+  }
+
+  @Test
+  void aRoutedVipsResponseCountsOnlyWithoutLocalNat() throws Exception {
+    String url = serve("127.0.0.2", 0, new AtomicInteger(200));
+    awaitResponse(url);
+    replaceProgram("nft", "echo 'type nat hook output priority -100;'");
+
+    guard(url);
+    advanceSeconds(1);
+
+    assertThat(guard(url)).isEqualTo(LAST_RESORT);
+  }
+
+  @Test
+  void outbidsAHolderWhoseBackendsFailOnlyIfItsOwnProxyServes() throws Exception {
+    AtomicInteger holder = new AtomicInteger(200);
+    AtomicInteger own = new AtomicInteger(503);
+    String url = serve("127.0.0.2", 0, holder);
+    serve("127.0.0.3", servers.get(0).getAddress().getPort(), own);
+    awaitResponse(url);
+
+    holder.set(503);
+    guard(url);
+    advanceSeconds(10);
+    assertThat(guard(url)).isNegative();
+
+    own.set(200);
+    await().until(() -> guard(url) == OUTBIDDING);
+    assertThat(guard(HELD)).isGreaterThan(OUTBIDDING);
+    advanceSeconds(5);
+    assertThat(guard(HELD)).isEqualTo(HOLDER_WITHOUT_DAEMON);
+
+    guard(SILENT);
+    advanceSeconds(10);
+    assertThat(guard(SILENT)).as("a former holder does not bid again").isEqualTo(LAST_RESORT);
+  }
+
+  @Test
+  void reportsAFailingVipToADaemonThatAsks() throws Exception {
+    startDaemon();
+    Files.writeString(track, NOT_READY + "\n");
+    awaitResponse(serve("127.0.0.2", 0, new AtomicInteger(200)));
+
+    for (boolean watching : List.of(false, true)) {
+      observe("127.0.0.2", dir).setWatchingVip(watching);
+      guard(SILENT);
+      advanceSeconds(4);
+      assertThat(guard(SILENT)).isEqualTo(NOT_READY);
+      assertThat(observe("127.0.0.2", dir).isVipFailing()).isEqualTo(watching);
+    }
   }
 
   @Test
@@ -126,9 +223,7 @@ class GuardTest {
     Files.writeString(state, earlierUptime + " - - -\n");
 
     assertThat(guard(SILENT)).isEqualTo(FORCE_FAULT);
-    advanceSeconds(15);
-    assertThat(guard(SILENT)).as("the longer period after a boot").isEqualTo(FORCE_FAULT);
-    advanceSeconds(15);
+    advanceSeconds(1);
     assertThat(guard(SILENT)).isEqualTo(LAST_RESORT);
   }
 
@@ -249,6 +344,37 @@ class GuardTest {
     return guard;
   }
 
+  private void replaceProgram(String name, String commands) throws IOException {
+    Files.setPosixFilePermissions(
+        Files.writeString(dir.resolve(name), "#!/bin/sh\n" + commands),
+        PosixFilePermissions.fromString("rwx------"));
+  }
+
+  /** Starts a server that responds with the given status, and returns its URL. */
+  private String serve(String address, int port, AtomicInteger status) throws IOException {
+    HttpServer server = HttpServer.create(new InetSocketAddress(address, port), 0);
+    servers.add(server);
+    server.createContext(
+        "/",
+        exchange -> {
+          exchange.sendResponseHeaders(status.get(), -1);
+          exchange.close();
+        });
+    server.start();
+    return "http://" + address + ":" + server.getAddress().getPort() + "/";
+  }
+
+  /** Repeats the guard until the VIP has responded in time, which can fail on a busy host. */
+  private void awaitResponse(String url) throws IOException {
+    Files.writeString(state, "1 - - -\n");
+    await()
+        .until(
+            () -> {
+              guard(url);
+              return Files.readString(state).contains(" 2 -");
+            });
+  }
+
   private void startDaemon() {
     daemonWorks = true;
   }
@@ -263,7 +389,7 @@ class GuardTest {
     List<String> lines = new ArrayList<>(Files.readAllLines(state));
     lines.set(
         0,
-        Pattern.compile("\\d+")
+        Pattern.compile("\\d{2,}")
             .matcher(lines.get(0))
             .replaceAll(time -> "" + Math.max(0, Long.parseLong(time.group()) - 100L * seconds)));
     Files.write(state, lines);
@@ -288,6 +414,7 @@ class GuardTest {
             .replace("/proc/uptime", uptime.toString());
     ProcessBuilder script = new ProcessBuilder("/bin/sh", "-c", text, "ssyncd-alive");
     arguments.forEach(argument -> script.command().add(argument.toString()));
+    script.environment().merge("PATH", dir.toString(), (old, own) -> own + ":" + old);
     return script.redirectError(ProcessBuilder.Redirect.INHERIT).start().waitFor();
   }
 }

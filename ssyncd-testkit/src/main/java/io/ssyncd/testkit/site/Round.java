@@ -16,6 +16,9 @@ final class Round {
   /** Long enough for keepalived's checks to react to an event that interrupts nothing at first. */
   private static final int EVENT_SECONDS = 3;
 
+  /** The guard's {@code boot_time}. */
+  private static final int BOOT_SECONDS = 30;
+
   final Verdict verdict = new Verdict();
   final Scenario scenario;
   private final long seed;
@@ -61,6 +64,10 @@ final class Round {
     runStep("daemons-stay-down", scenario.quietSeconds(), Loss.NONE, () -> {});
     for (Event event : scenario.events()) {
       runEvent(event);
+    }
+    if (scenario.events().contains(Event.ALL_BOOT_WITHOUT_DAEMONS)) {
+      // Until then, a daemon with the sessions from before the boot takes the VIP from its holder.
+      runStep("boot-time-passes", BOOT_SECONDS, Loss.NONE, () -> {});
     }
     runStep("clients-log-in", 0, Loss.NONE, () -> sites.forEach(Site::addLateClients));
     runStep("daemons-return", 1, Loss.NONE, this::repair);

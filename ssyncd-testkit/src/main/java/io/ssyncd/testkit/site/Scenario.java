@@ -89,7 +89,7 @@ record Scenario(int firstHolder, List<Failure> failures, int quietSeconds, List<
     choices.removeIf(event -> failures.isEmpty() && event.disablesDaemon());
     Collections.shuffle(choices, random);
     List<Event> events = List.copyOf(choices.subList(0, 1 + random.nextInt(2)));
-    // The longest time outlasts the grace period, after which a standby must still not preempt.
+    // The longest time outlasts promotion.deadline, after which a standby must still not preempt.
     int quietSeconds = pick(random, List.of(0, 0, 0, 13));
     return new Scenario(random.nextInt(HOSTS), List.copyOf(failures), quietSeconds, events);
   }

@@ -15,11 +15,8 @@ final class Verdict {
   /** The limit in ssyncd-wait.lua. */
   static final long HOLD_MS = 5_000;
 
-  /** The grace period of 12 s, which keepalived checks once a second. */
-  static final long GRACE_MS = 13_000;
-
-  /** The grace period is 30 s on a host that has had no response from the VIP since its boot. */
-  static final long BOOT_GRACE_MS = 31_000;
+  /** The guard leaves FAULT after two requests without a response, and runs once a second. */
+  static final long GUARD_MS = 3_000;
 
   /** What a step takes down. */
   enum Loss {
@@ -90,10 +87,13 @@ final class Verdict {
     if (loss == Loss.NONE) {
       return holdMs;
     }
-    if (hosts.stream().noneMatch(host -> host.daemonWorks() && host.proxyRuns())) {
-      return (loss == Loss.ALL_HOSTS ? BOOT_GRACE_MS : GRACE_MS) + holdMs;
+    if (hasQuorum(hosts)
+        && hosts.stream().anyMatch(host -> host.daemonWorks() && host.proxyRuns())) {
+      return 0;
     }
-    return hasQuorum(hosts) ? 0 : NO_QUORUM_MS + holdMs;
+    boolean guardTakesOver =
+        hosts.stream().anyMatch(host -> !host.daemonWorks() && host.proxyRuns());
+    return (guardTakesOver ? GUARD_MS : NO_QUORUM_MS) + holdMs;
   }
 
   void add(Step step) {

@@ -27,21 +27,22 @@ class VerdictTest {
   }
 
   @Test
-  void allowsTheGracePeriodIfNoRunningProxyHasADaemon() {
-    assertThat(allowance(Loss.HOLDER, NO_DAEMON, NO_DAEMON, CRASHED)).isEqualTo(13_000);
-    assertThat(allowance(Loss.HOLDER, NO_DAEMON, NO_PROXY, NO_PROXY)).isEqualTo(13_000);
+  void allowsOnlyTheGuardsTwoRequestsIfARunningProxyHasNoDaemon() {
+    assertThat(allowance(Loss.HOLDER, NO_DAEMON, NO_DAEMON, CRASHED)).isEqualTo(3_000);
+    assertThat(allowance(Loss.HOLDER, NO_DAEMON, NO_PROXY, NO_PROXY)).isEqualTo(3_000);
+    assertThat(allowance(Loss.HOLDER, WORKING, NO_DAEMON, CRASHED)).isEqualTo(3_000);
   }
 
   @Test
   void allowsALoneDaemonToWaitForAQuorum() {
-    assertThat(allowance(Loss.HOLDER, WORKING, NO_DAEMON, CRASHED)).isEqualTo(20_000);
+    assertThat(allowance(Loss.HOLDER, WORKING, CRASHED, CRASHED)).isEqualTo(20_000);
   }
 
   @Test
   void allowsTheHoldOnlyOnAnUnfilledHolder() {
     assertThat(allowance(Loss.NONE, BOOTED, NO_DAEMON, NO_DAEMON)).isEqualTo(5_000);
-    assertThat(allowance(Loss.HOLDER, BOOTED, BOOTED, CRASHED)).isEqualTo(18_000);
-    assertThat(allowance(Loss.ALL_HOSTS, BOOTED, BOOTED, BOOTED)).isEqualTo(36_000);
+    assertThat(allowance(Loss.HOLDER, BOOTED, BOOTED, CRASHED)).isEqualTo(8_000);
+    assertThat(allowance(Loss.ALL_HOSTS, BOOTED, BOOTED, BOOTED)).isEqualTo(8_000);
     assertThat(allowance(Loss.NONE, NO_DAEMON, BOOTED, BOOTED)).isZero();
   }
 

@@ -37,10 +37,12 @@ class HungDaemonPoundTest {
   void poundServesWhileTheDaemonIsSuspended(boolean real) throws Exception {
     assumeTrue(!real || RealPound.unavailableReason().isEmpty(), "needs a real Pound");
     // The real Pound gets a server on a free port, and the simulator connects to none.
-    List<Farm.SimulatedBackend> backends = List.of(Farm.SimulatedBackend.of("127.0.0.1", real ? 0 : 9001));
+    List<Farm.SimulatedBackend> backends =
+        List.of(Farm.SimulatedBackend.of("127.0.0.1", real ? 0 : 9001));
     Farm.SimulatedService service =
         new Farm.SimulatedService("s", SimulatorSessionType.HEADER, "X-Session", 600, backends);
-    Farm farm = new Farm(FARM, List.of(new Farm.SimulatedListener("127.0.0.1", 0, List.of(service))));
+    Farm farm =
+        new Farm(FARM, List.of(new Farm.SimulatedListener("127.0.0.1", 0, List.of(service))));
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir).setMemberNames("lb1").addFarm(farm).build()) {
       TestClusterMember member = cluster.member("lb1");
