@@ -4,15 +4,12 @@ import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueRecord;
-import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Queue;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
@@ -31,9 +28,6 @@ final class ProposalSender implements AutoCloseable {
   private static final Duration RETRY_DELAY = Duration.ofMillis(200);
 
   private static final int MAX_IN_FLIGHT = 4;
-
-  /** Stays below the number of scopes that one log entry can name. */
-  private static final int MAX_SCOPES = 256;
 
   private static final Logger log = LoggerFactory.getLogger(ProposalSender.class);
 
@@ -110,14 +104,11 @@ final class ProposalSender implements AutoCloseable {
   /** Encodes as many of the first proposals as one request can hold. */
   private static List<SessionRecord> encodeOneRequest(List<Proposal> proposals) {
     List<SessionRecord> records = new ArrayList<>();
-    Set<Scope> scopes = new HashSet<>();
     int bytes = 0;
     while (records.size() < Math.min(proposals.size(), ProposalChannel.MAX_RECORDS)
-        && bytes < ProposalChannel.MAX_BYTES
-        && scopes.size() < MAX_SCOPES) {
+        && bytes < ProposalChannel.MAX_BYTES) {
       OpaqueRecord record = proposals.get(records.size()).toRecord();
       records.add(record);
-      scopes.add(record.key().scope());
       bytes += record.key().key().length() + record.value().length();
     }
     return records;

@@ -27,6 +27,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -145,7 +146,9 @@ public final class ProposalRouter implements ProposalChannel {
     List<SessionRecord> converted =
         proposals.stream().map(each -> each.later(clock.aheadMs(each.key().kind()))).toList();
     CompletableFuture<Boolean> result =
-        (leader.equals(self) ? submit(self, converted) : raft.ask(leader, encode(converted)))
+        (leader.equals(self)
+                ? submit(self, converted)
+                : sendInParts(converted, request -> raft.ask(leader, request)))
             .thenCompose(
                 response ->
                     response.length < Long.BYTES
@@ -158,16 +161,28 @@ public final class ProposalRouter implements ProposalChannel {
     return result;
   }
 
-  private static byte[] encode(List<SessionRecord> proposals) {
+  /**
+   * Sends as many consecutive requests as the encoding needs, and returns the last response. A
+   * refused request ends the series, so the leader never sees the proposals out of order.
+   */
+  static CompletableFuture<byte[]> sendInParts(
+      List<SessionRecord> proposals, Function<byte[], CompletableFuture<byte[]>> leader) {
     BatchBuilder batch = new BatchBuilder();
     for (SessionRecord proposal : proposals) {
       if (!batch.add(new Mutation.Put(proposal))) {
-        throw new IllegalArgumentException("the proposals exceed the limits of one request");
+        break;
       }
     }
+    List<SessionRecord> rest = proposals.subList(batch.mutations(), proposals.size());
     byte[] request = RecordForwardingCodec.encodeRequest(batch);
     request[0] = MemberRequest.PROPOSE_RECORDS.tag();
-    return request;
+    return leader
+        .apply(request)
+        .thenCompose(
+            response ->
+                rest.isEmpty() || response.length < Long.BYTES
+                    ? CompletableFuture.completedFuture(response)
+                    : sendInParts(rest, leader));
   }
 
   /** Handles {@link MemberRequest#PROPOSE_RECORDS}. */

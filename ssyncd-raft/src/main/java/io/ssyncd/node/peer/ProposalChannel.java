@@ -11,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
  * #loadLastKnownState} blocks.
  */
 public interface ProposalChannel {
+  /** Bounds the time for which one request occupies the leader. Any list can be encoded. */
   int MAX_RECORDS = 1024;
 
   /** The limit of the keys and values of one request, excluding its last record. */
