@@ -38,6 +38,12 @@ record RecordKindSection(
     boolean continuousStandbySync,
     Map<Feed, Boolean> standbySyncOverrides,
     Duration standbySyncInterval) {
+  /** Includes the queues at their limits. */
+  private static final long HEAP_BYTES_WITHOUT_ENTRIES = 80 << 20;
+
+  /** Covers a record, its mirrored copies and the garbage collector, for keys up to 64 bytes. */
+  private static final int HEAP_BYTES_PER_STICK_ENTRY = 500;
+
   static RecordKindSection read(Kind kind, ConfigSection section) {
     List<Feed> feeds = new ArrayList<>();
     Map<Feed, Boolean> standbySyncOverrides = new TreeMap<>();
@@ -59,10 +65,26 @@ record RecordKindSection(
     }
     return new RecordKindSection(
         feeds,
-        (kind.isProxy() ? MAX_SESSIONS : MAX_ENTRIES).read(section),
+        readMaxRecords(kind, section),
         CommonKindSettings.STANDBY_SYNC.read(section),
         standbySyncOverrides,
         CommonKindSettings.standbySyncInterval(kind).read(section));
+  }
+
+  private static int readMaxRecords(Kind kind, ConfigSection section) {
+    int max = (kind.isProxy() ? MAX_SESSIONS : MAX_ENTRIES).read(section);
+    return kind == Kind.HAPROXY && !MAX_ENTRIES.isSet(section)
+        ? Math.min(max, stickEntriesThatFit(Runtime.getRuntime().maxMemory()))
+        : max;
+  }
+
+  /**
+   * Clients can fill any stick table, so the default limit must fit into the heap. Otherwise a
+   * flood would end all daemons at once.
+   */
+  static int stickEntriesThatFit(long heapBytes) {
+    long forEntries = Math.max(heapBytes - HEAP_BYTES_WITHOUT_ENTRIES, heapBytes / 8);
+    return (int) Math.min(Integer.MAX_VALUE, forEntries / HEAP_BYTES_PER_STICK_ENTRY);
   }
 
   /**
