@@ -31,7 +31,9 @@ final class ChangedKeys {
       if (mutation instanceof Mutation.Put put) {
         add(put.session().key());
       } else if (mutation instanceof Mutation.Delete delete) {
-        add(delete.key());
+        if (!delete.evicted()) {
+          add(delete.key());
+        }
       } else if (mutation.scope().kind() == Kind.HAPROXY) {
         keys = null;
       }

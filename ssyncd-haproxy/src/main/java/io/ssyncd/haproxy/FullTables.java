@@ -8,6 +8,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.util.List;
 import java.util.SortedMap;
@@ -23,7 +24,10 @@ import java.util.concurrent.TimeUnit;
 final class FullTables {
   private static final Duration RETRY_INTERVAL = Duration.ofMinutes(1);
 
-  private record Shortfall(long entries, long sinceNanos, int expireMs) {
+  /**
+   * @param exceededSize whether the cluster had more records than the table's {@code size}
+   */
+  private record Shortfall(long entries, long sinceNanos, int expireMs, boolean exceededSize) {
     long ageMs(long nowNanos) {
       return TimeUnit.NANOSECONDS.toMillis(nowNanos - sinceNanos);
     }
@@ -36,7 +40,8 @@ final class FullTables {
     this.runtime = runtime;
   }
 
-  synchronized void update(List<ScopeReport> reportsOfFullWrite, LocalTables tables) {
+  synchronized void update(
+      List<ScopeReport> reportsOfFullWrite, LocalTables tables, TableView state) {
     shortfalls.keySet().retainAll(tables.scopes());
     for (ScopeReport report : reportsOfFullWrite) {
       Long missing = report.reasons().get(Reason.TABLE_FULL);
@@ -44,10 +49,24 @@ final class FullTables {
       if (missing == null || layout == null) {
         forget(report.scope());
       } else {
+        boolean exceeded = exceedsSize(report.scope(), tables, state);
         shortfalls.put(
-            report.scope(), new Shortfall(missing, runtime.nanoTime(), layout.expireMs()));
+            report.scope(),
+            new Shortfall(missing, runtime.nanoTime(), layout.expireMs(), exceeded));
       }
     }
+  }
+
+  private static boolean exceedsSize(Scope scope, LocalTables tables, TableView state) {
+    return state.counts().getOrDefault(scope, 0) > tables.sizeLimit(scope);
+  }
+
+  /** Forgets the tables whose records have come to fit, and returns whether there were any. */
+  synchronized boolean forgetThoseThatFit(LocalTables tables, TableView state) {
+    return shortfalls
+        .entrySet()
+        .removeIf(
+            each -> each.getValue().exceededSize() && !exceedsSize(each.getKey(), tables, state));
   }
 
   synchronized boolean contains(Scope scope) {

@@ -21,6 +21,7 @@ import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -138,6 +139,11 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
       case LossPoll.REQUEST_TYPE -> link.voteOnLosses(request);
       default -> monitor.exchange.respond(request);
     };
+  }
+
+  @Override
+  public TableCapacity capacity(Scope table) {
+    return monitor.capacity(table);
   }
 
   @Override

@@ -111,6 +111,10 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
         keys.hasNext() && !isOnlyLocal(tables.get(keys.next())); ) {
       keys.remove();
     }
+    TableView state = link.state();
+    if (state != null && fullTables.forgetThoseThatFit(tables, state)) {
+      tables.requestFullWrite();
+    }
     if (needsFullWrite(tables) || changed.hasLocalRequests()) {
       writeRequestHandler.run();
     }
@@ -383,7 +387,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       reports.add(write.report());
     }
     if (full && !order.dryRun()) {
-      fullTables.update(reports, tables);
+      fullTables.update(reports, tables, order.table());
     }
     return reports;
   }

@@ -141,7 +141,11 @@ final class StickTableWrite {
 
   /** Erases the local copy of a record that the cluster has deleted, unless it was used since. */
   private void eraseDeleted(OpaqueKey key) throws IOException, InterruptedException {
-    if (haproxy.get(key) != null && !checkedForEvictions && haproxy.mayHaveEvicted(scope)) {
+    LocalEntry known = haproxy.get(key);
+    if (known == null || known.isEvictedFrom(state)) {
+      return;
+    }
+    if (!checkedForEvictions && haproxy.mayHaveEvicted(scope)) {
       // Erasing an entry that HAProxy has evicted would add it again, and evict another one.
       checkedForEvictions = true;
       haproxy.readAll();
@@ -197,6 +201,7 @@ final class StickTableWrite {
       throws IOException, InterruptedException, FencedException {
     int sizeLimit = haproxy.tables().sizeLimit(scope);
     int firstThatFits = Math.max(0, order.length - sizeLimit);
+    long fullSinceMs = haproxy.tables().evictions.fullSinceMs(haproxy.tables().mirror(scope));
     for (int done = 0; done < order.length; ) {
       int first = done;
       SessionRecord[] batch =
@@ -204,7 +209,10 @@ final class StickTableWrite {
       Arrays.setAll(batch, i -> records.get(order[first + i]));
       for (int i : withinBatch.sort(batch)) {
         step();
-        boolean fits = first + i >= firstThatFits;
+        boolean fits =
+            first + i >= firstThatFits
+                && (batch[i].usedMs() >= fullSinceMs
+                    || haproxy.get((OpaqueKey) batch[i].key()) != null);
         if (write(batch[i], fits)) {
           (fits ? sent : skipped).set(order[first + i]);
           if (done == firstThatFits + ENTRIES_PER_CHUNK) {
@@ -304,7 +312,6 @@ final class StickTableWrite {
       return false;
     }
     if (!fits) {
-      tally.refused(Reason.TABLE_FULL, () -> describe(record.key()));
       return true;
     }
     tally.applied(1);
@@ -535,10 +542,18 @@ final class StickTableWrite {
 
   /** Call once, after the last {@link #verify}. */
   ScopeReport report() {
-    for (int index = missing.nextSetBit(0); index >= 0; index = missing.nextSetBit(index + 1)) {
-      SessionKey key = records.get(index).key();
-      tally.applied(sent.get(index) ? -1 : 0).unchanged(sent.get(index) ? 0 : -1);
-      tally.refused(Reason.TABLE_FULL, () -> describe(key));
+    missing.stream()
+        .forEach(
+            index -> tally.applied(sent.get(index) ? -1 : 0).unchanged(sent.get(index) ? 0 : -1));
+    missing.or(skipped);
+    if (records.size() <= haproxy.tables().sizeLimit(scope)
+        && haproxy.tables().evictions.isEvicting(scope, haproxy.entryCount(scope))) {
+      // The table is large enough. Like every full table, it has evicted its oldest entries.
+      tally.unchanged(missing.cardinality());
+    } else {
+      missing.stream()
+          .forEach(
+              index -> tally.refused(Reason.TABLE_FULL, () -> describe(records.get(index).key())));
     }
     return tally.report();
   }

@@ -28,8 +28,9 @@ public final class BatchBuilder {
   private final Map<Kind, Map<String, Integer>> scopeIndexes = new EnumMap<>(Kind.class);
 
   /**
-   * The codes of the record kinds in this batch that older ssyncd releases cannot decode. They are
-   * listed in the log entry's header, so that such a release halts instead of skipping the entry.
+   * The codes of the record kinds and rules in this batch that older ssyncd releases cannot decode.
+   * They are listed in the log entry's header, so that such a release halts instead of skipping the
+   * entry.
    */
   private final SortedSet<Integer> forms = new TreeSet<>();
 
@@ -83,7 +84,8 @@ public final class BatchBuilder {
     int scopeBytes = scope == null ? 2 + newName.length : 0;
     int mutationBytes = 1 + 2 + encodedRecordOrKeySize(mutation);
     boolean newForm = !kind.isReadByAll() && !forms.contains(kind.code());
-    int formBytes = newForm ? 2 : 0;
+    boolean evicts = mutation instanceof Mutation.Delete delete && delete.evicted();
+    int formBytes = (newForm ? 2 : 0) + (evicts && !forms.contains(EntryCodec.EVICTIONS) ? 2 : 0);
     if (size() + formBytes + scopeBytes + mutationBytes > maxBytes) {
       return false;
     }
@@ -98,6 +100,9 @@ public final class BatchBuilder {
       }
       scopes = ensureCapacity(scopes, scopeBytes);
       scopes.put((byte) kind.code()).put((byte) newName.length).put(newName);
+    }
+    if (evicts) {
+      forms.add(EntryCodec.EVICTIONS);
     }
     mutations = ensureCapacity(mutations, mutationBytes);
     writeMutation(mutation, scope, mutations);
@@ -222,7 +227,8 @@ public final class BatchBuilder {
       buffer.put((byte) EntryCodec.PUT).putShort((short) scopeIndex);
       RecordCodec.write(put.session(), buffer);
     } else if (mutation instanceof Mutation.Delete delete) {
-      buffer.put((byte) EntryCodec.DELETE).putShort((short) scopeIndex);
+      int code = delete.evicted() ? EntryCodec.EVICT : EntryCodec.DELETE;
+      buffer.put((byte) code).putShort((short) scopeIndex);
       RecordCodec.writeKey(delete.key(), buffer);
     } else {
       buffer.put((byte) EntryCodec.CLEAR_SCOPE).putShort((short) scopeIndex);

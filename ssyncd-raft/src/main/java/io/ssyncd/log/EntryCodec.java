@@ -7,6 +7,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -16,13 +17,13 @@ import java.util.UUID;
  * Encodes and decodes {@link Entry} values. Numbers are big-endian, and names are UTF-8 with a
  * one-byte length prefix.
  *
- * <p>A form is a format extension that a member must support to apply the entry. It is {@link
- * #CLEAR_OR_PURGE_TIMES}, the code of a {@link Kind} that is not {@linkplain Kind#isReadByAll
- * supported by all releases}, or the code of an additional state machine, from {@link
- * #FIRST_SERVICE} upwards. The header lists the entry's forms, so that a member that lacks one
- * halts with {@link UnsupportedEntryException}. Otherwise that member would skip the entry as
- * malformed while others apply it. An entry is proposed only when all members support its forms.
- * Any other format change needs a new version or type.
+ * <p>A form is a format extension that a member must support to apply the entry. It is one of
+ * {@link #RULES}, the code of a {@link Kind} that is not {@linkplain Kind#isReadByAll supported by
+ * all releases}, or the code of an additional state machine, from {@link #FIRST_SERVICE} upwards.
+ * The header lists the entry's forms, so that a member that lacks one halts with {@link
+ * UnsupportedEntryException}. Otherwise that member would skip the entry as malformed while others
+ * apply it. An entry is proposed only when all members support its forms. Any other format change
+ * needs a new version or type.
  *
  * <p>An entry starts with {@code version u8 = 1 | type u8}, or with {@code version u8 = 2 | n u8 |
  * form u8[n] | type u8}, where n is at least 1. The rest depends on the type:
@@ -44,7 +45,8 @@ import java.util.UUID;
  * <ul>
  *   <li>scope: {@code kind u8 | name}
  *   <li>mutation: {@code code u8 | scope index u16}, followed by a record for code 1 (put), a key
- *       for code 2 (delete), or nothing for code 3 (clear scope); see {@link RecordCodec}
+ *       for code 2 (delete) or 4 (evict), or nothing for code 3 (clear scope); see {@link
+ *       RecordCodec}
  *   <li>operation: code 1 (start) or 2 (stop) with {@code kind u8 | feed name}; code 3 (clear) with
  *       {@code kind u8 | hasScope u8}, then the scope name if the flag is 1
  *   <li>step: code 1 (begin) with {@code savedAtMs i64}; code 2 (part) with {@code number u32 | s
@@ -84,6 +86,15 @@ public final class EntryCodec {
   public static final int CLEAR_OR_PURGE_TIMES = 125;
 
   /**
+   * From the first entry with this form, snapshots and the state digest include the time up to
+   * which each table has evicted records. A batch needs this form to contain an eviction.
+   */
+  public static final int EVICTIONS = 124;
+
+  /** The forms that add a rule to the state machine. A cluster adopts each as soon as it can. */
+  public static final List<Integer> RULES = List.of(EVICTIONS, CLEAR_OR_PURGE_TIMES);
+
+  /**
    * The maximum size in bytes of an encoded entry. It must stay below the log storage's limit of
    * 160 KiB per entry. A higher storage limit would cost memory, because each log reader allocates
    * a buffer of twice the limit.
@@ -118,6 +129,7 @@ public final class EntryCodec {
   static final int PUT = 1;
   static final int DELETE = 2;
   static final int CLEAR_SCOPE = 3;
+  static final int EVICT = 4;
 
   static final int START_FEED = 1;
   static final int STOP_FEED = 2;

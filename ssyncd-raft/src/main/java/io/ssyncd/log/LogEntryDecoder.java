@@ -87,7 +87,7 @@ final class LogEntryDecoder {
       int form = reader.readU8("form");
       if (form < EntryCodec.FIRST_SERVICE
           && !Kind.isCode(form)
-          && form != EntryCodec.CLEAR_OR_PURGE_TIMES) {
+          && !EntryCodec.RULES.contains(form)) {
         throw new UnsupportedEntryException(
             "the log entry contains the unknown record kind " + form);
       }
@@ -243,6 +243,11 @@ final class LogEntryDecoder {
         return new Mutation.Put(RecordCodec.read(scope, reader, interner));
       case EntryCodec.DELETE:
         return new Mutation.Delete(RecordCodec.readKey(scope, reader));
+      case EntryCodec.EVICT:
+        if (!forms.contains(EntryCodec.EVICTIONS)) {
+          throw reader.malformedException("evictions are not declared in the log entry's header");
+        }
+        return new Mutation.Delete(RecordCodec.readKey(scope, reader), /* evicted= */ true);
       case EntryCodec.CLEAR_SCOPE:
         return new Mutation.ClearScope(scope);
       default:

@@ -16,8 +16,18 @@ public sealed interface Mutation {
     }
   }
 
-  /** Deletes a record. Has no effect if the record does not exist. */
-  record Delete(SessionKey key) implements Mutation {
+  /**
+   * Deletes a record. Has no effect if the record does not exist.
+   *
+   * @param evicted whether the record only makes room in a full table. The proxies then keep their
+   *     copies, whereas they erase those of any other deleted record.
+   */
+  record Delete(SessionKey key, boolean evicted) implements Mutation {
+    /** Deletes the record from the replicated state and from the proxies. */
+    public Delete(SessionKey key) {
+      this(key, /* evicted= */ false);
+    }
+
     @Override
     public Scope scope() {
       return key.scope();

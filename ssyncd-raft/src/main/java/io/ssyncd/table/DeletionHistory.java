@@ -72,6 +72,7 @@ final class DeletionHistory {
     List<Mutation> changes = entry instanceof Entry.Batch batch ? batch.mutations() : List.of();
     for (Mutation mutation : entry instanceof Entry.Purge purge ? purge.deletes() : changes) {
       if (mutation instanceof Mutation.Delete delete
+          && !delete.evicted()
           && (entry instanceof Entry.Purge || !delete.key().kind().isProxy())) {
         long atMs = delete.key().kind().ignoresClockSteps() ? stickTimeMs : proposedAtMs;
         recordDeletion(deletedAtMsByKey, delete.key(), atMs);

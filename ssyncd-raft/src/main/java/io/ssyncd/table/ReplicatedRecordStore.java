@@ -43,7 +43,7 @@ final class ReplicatedRecordStore {
     if (mutation instanceof Mutation.Put put) {
       put(put.session());
     } else if (mutation instanceof Mutation.Delete delete) {
-      delete(delete.key());
+      delete(delete);
     } else if (mutation instanceof Mutation.ClearScope clear) {
       clear(clear.scope());
     }
@@ -58,10 +58,14 @@ final class ReplicatedRecordStore {
     table.put(record);
   }
 
-  private void delete(SessionKey key) {
-    ScopeRecordStore table = findStore(key);
+  private void delete(Mutation.Delete delete) {
+    ScopeRecordStore table = findStore(delete.key());
     if (table != null) {
-      table.delete(key);
+      if (delete.evicted()) {
+        table.evict(delete.key());
+      } else {
+        table.delete(delete.key());
+      }
       if (table.size() == 0) {
         clear(table.scope());
       }
@@ -117,6 +121,10 @@ final class ReplicatedRecordStore {
 
   long sumOfRecordHashes() {
     return Lists.sum(all, ScopeRecordStore::sumOfRecordHashes);
+  }
+
+  long sumOfEvictionDigests() {
+    return Lists.sum(all, ScopeRecordStore::evictionDigest);
   }
 
   SortedMap<Scope, MarkedScopes.Marked> recordCountsAndDigestsByScope() {

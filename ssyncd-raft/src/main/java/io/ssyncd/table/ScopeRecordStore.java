@@ -27,6 +27,9 @@ final class ScopeRecordStore {
   private final PackedMap.RecordDecoder<SessionRecord> decoder;
   private long hashSum;
 
+  /** The latest use of any record that was evicted, or {@link Staleness#NEVER}. Replicated. */
+  long evictedUpToMs = Staleness.NEVER;
+
   /**
    * @param buffer scratch space for encoding one record, owned by the writing thread
    */
@@ -58,6 +61,25 @@ final class ScopeRecordStore {
 
   void delete(SessionKey key) {
     records.remove(RecordCodec.key(key), removalListener);
+  }
+
+  void evict(SessionKey key) {
+    records.remove(
+        RecordCodec.key(key),
+        (from, at, length) -> {
+          long usedMs = RecordCodec.readTimestampMs(scope.kind(), from, at, length);
+          evictedUpToMs = Math.max(evictedUpToMs, usedMs);
+          onRecordRemoved(from, at, length);
+        });
+  }
+
+  /** Returns the share of {@link #evictedUpToMs} in the digest, which is 0 without evictions. */
+  long evictionDigest() {
+    if (evictedUpToMs == Staleness.NEVER) {
+      return 0;
+    }
+    byte[] time = ByteBuffer.allocate(Long.BYTES).putLong(evictedUpToMs).array();
+    return TableDigest.hash(seed, time, time.length);
   }
 
   private void onRecordRemoved(byte[] from, int at, int length) {

@@ -382,6 +382,17 @@ public final class SessionTable implements TableView, StateMachine {
     return withReadLock(s -> s.clearOrPurgeTimes.lastMs(scope, clusterTimeMs));
   }
 
+  @Override
+  public OptionalLong evictedUpToMs(Scope scope) {
+    return withReadLock(
+        s -> {
+          ScopeRecordStore table = s.scopes.findStore(scope);
+          return table == null || table.evictedUpToMs == Staleness.NEVER
+              ? OptionalLong.empty()
+              : OptionalLong.of(table.evictedUpToMs);
+        });
+  }
+
   /**
    * Returns the number of stored clear and purge times, at most {@link #MAX_CLEAR_OR_PURGE_TIMES}.
    */

@@ -84,6 +84,9 @@ final class SnapshotReader {
       readRestoreInProgress();
     }
     readRecordsOfAllScopes(state.scopes);
+    if (state.forms.contains(EntryCodec.EVICTIONS)) {
+      readEvictionTimes();
+    }
     if (forms) {
       readClusterServiceSnapshots();
     }
@@ -97,7 +100,7 @@ final class SnapshotReader {
     for (int i = 0; i < count; i++) {
       int formatCode = from.readU8("form");
       if (formatCode < EntryCodec.FIRST_SERVICE
-          ? !Kind.isCode(formatCode) && formatCode != EntryCodec.CLEAR_OR_PURGE_TIMES
+          ? !Kind.isCode(formatCode) && !EntryCodec.RULES.contains(formatCode)
           : !isKnownStateMachineCode(formatCode)) {
         throw from.corruptionError(
             "this member must be upgraded, because the snapshot comes from a newer release and"
@@ -237,6 +240,19 @@ final class SnapshotReader {
       if (table.size() != i + 1) {
         throw from.corruptionError("record " + i + " of " + scope + " has a duplicate key");
       }
+    }
+  }
+
+  private void readEvictionTimes() throws IOException {
+    int count = from.readCount("number of eviction times");
+    for (int i = 0; i < count; i++) {
+      Kind kind = Kind.ofCode(from.readU8("kind of a scope"));
+      Scope scope = new Scope(kind, from.readName("name of a scope"));
+      ScopeRecordStore table = state.scopes.findStore(scope);
+      if (table == null) {
+        throw from.corruptionError(scope + " has an eviction time, but no records");
+      }
+      table.evictedUpToMs = from.readLong("eviction time");
     }
   }
 

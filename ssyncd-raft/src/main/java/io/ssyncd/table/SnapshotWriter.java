@@ -32,6 +32,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   private final DataOutputStream to = new DataOutputStream(headerBuffer);
   private final byte[] headerBytes;
   private final List<List<PackedRecordList>> records = new ArrayList<>();
+  private final byte[] evictionBytes;
   private final boolean hasOptionalFormats;
   private final SortedMap<Integer, StateMachine.Snapshot> services = new TreeMap<>();
   private final long digest;
@@ -44,6 +45,11 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   SnapshotWriter(TableState state) throws IOException {
     captureState(state);
     headerBytes = headerBuffer.toByteArray();
+    headerBuffer.reset();
+    if (state.forms.contains(EntryCodec.EVICTIONS)) {
+      writeEvictionTimes(state.scopes);
+    }
+    evictionBytes = headerBuffer.toByteArray();
     hasOptionalFormats = !state.forms.isEmpty();
     for (int form : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
       services.put(form, state.requireStateMachine(form).takeSnapshot());
@@ -64,6 +70,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
         writeRecordList(scope, out);
       }
     }
+    out.write(evictionBytes);
     if (hasOptionalFormats) {
       writeClusterServiceSnapshots(out);
     }
@@ -106,6 +113,17 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     writeDigestCheckpoints(state.digestCheckpoints);
     writeRestoreInProgress(state.restoring);
     records.add(state.scopes.records());
+  }
+
+  private void writeEvictionTimes(ReplicatedRecordStore scopes) throws IOException {
+    List<ScopeRecordStore> tables =
+        scopes.stores().filter(table -> table.evictedUpToMs != Staleness.NEVER).toList();
+    to.writeInt(tables.size());
+    for (ScopeRecordStore table : tables) {
+      to.writeByte(table.scope().kind().code());
+      writeName(table.scope().name());
+      to.writeLong(table.evictedUpToMs);
+    }
   }
 
   private void writeClusterServiceSnapshots(DataOutputStream out) throws IOException {

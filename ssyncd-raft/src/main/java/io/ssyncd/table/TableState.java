@@ -236,14 +236,16 @@ final class TableState {
 
   /**
    * Returns the checksum of the whole replicated state. It covers the records, the IDs of applied
-   * requests, the stored clear and purge times, the metadata, any backup restore in progress, and
-   * the additional state machines. It does not cover the stored checksums of earlier comparisons
-   * between members. Otherwise an old mismatch would persist after the state was repaired.
+   * requests, the stored clear, purge and eviction times, the metadata, any backup restore in
+   * progress, and the additional state machines. It does not cover the stored checksums of earlier
+   * comparisons between members. Otherwise an old mismatch would persist after the state was
+   * repaired.
    */
   long digestOfEntireState() {
     RestoreStagingArea staged = restoring;
     long sum = scopes.sumOfRecordHashes() + requests.sumOfRequestHashes() + metadataDigest();
     sum += storesClearOrPurgeTimes() ? clearOrPurgeTimes.digest() : 0;
+    sum += scopes.sumOfEvictionDigests();
     for (int form : forms) {
       StateMachine service = services.get(form);
       long state = service == null ? 0 : service.stateDigest();

@@ -60,6 +60,15 @@ public interface TableView {
   }
 
   /**
+   * Returns the latest use of any record that the table has {@linkplain
+   * io.ssyncd.session.Mutation.Delete#evicted evicted} since it was last empty. The absence of an
+   * older record is therefore no sign of its deletion. The time is replicated.
+   */
+  default OptionalLong evictedUpToMs(Scope scope) {
+    return OptionalLong.empty();
+  }
+
+  /**
    * Returns whether a record in a local proxy or the kernel may be a stale copy of a deleted
    * record. Such a record must not be replicated until its client uses it again; see {@link
    * Staleness}.

@@ -127,7 +127,7 @@ class RollingUpgradeGateTest {
                 cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F1))))
         .succeedsWithin(Duration.ZERO);
 
-    assertThat(table.forms()).containsExactly(EntryCodec.CLEAR_OR_PURGE_TIMES);
+    assertThat(table.forms()).containsExactlyInAnyOrderElementsOf(EntryCodec.RULES);
     assertThat(table.clearedOrPurgedAtMs(Scope.farm("f1"))).isPresent();
   }
 

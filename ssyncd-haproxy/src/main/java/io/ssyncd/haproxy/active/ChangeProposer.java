@@ -6,6 +6,7 @@ import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
+import io.ssyncd.log.concurrent.FairQueue;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -39,7 +40,10 @@ import org.slf4j.LoggerFactory;
  * outlast the connection to HAProxy. Thread-safe; no method blocks.
  */
 public final class ChangeProposer {
-  /** Beyond this many keys, changes stay in HAProxy until a full read finds them. */
+  /**
+   * Beyond this many keys and the reserve of the {@link FairQueue}, changes stay in HAProxy until a
+   * full read finds them.
+   */
   static final int MAX_PENDING = 131_072;
 
   /** With one request, a change would wait for the previous commit before it could be sent. */
@@ -70,10 +74,10 @@ public final class ChangeProposer {
   private final Consumer<OpaqueKey> onOutdated;
   private final Runnable onCapacityAvailable;
   private final Backoff retry = new Backoff(Duration.ofMillis(10), Duration.ofMillis(250));
-  private final Map<OpaqueKey, Pending> pending = new HashMap<>();
+  private final FairQueue<OpaqueKey, Pending> pending = newQueue();
 
   /** The keys to send next, with the {@link MemberRuntime#nanoTime} at which they became due. */
-  private final Map<OpaqueKey, Long> due = new LinkedHashMap<>();
+  private final FairQueue<OpaqueKey, Long> due = newQueue();
 
   /** The keys whose counters wait for the end of the interval. */
   private final Set<OpaqueKey> deferred = new HashSet<>();
@@ -113,6 +117,10 @@ public final class ChangeProposer {
     this.onCapacityAvailable = onCapacityAvailable;
   }
 
+  private <V> FairQueue<OpaqueKey, V> newQueue() {
+    return new FairQueue<>(OpaqueKey::scopeName, key -> state().get(key) != null);
+  }
+
   public void setChannel(ProposalChannel newChannel) {
     channel = newChannel;
     timer.runWithin(Duration.ZERO);
@@ -144,25 +152,15 @@ public final class ChangeProposer {
    * Queues a change. A new key, server, tag or ban flag is sent at once, counters once per
    * interval, and a mere use after a share of the table's expiry time.
    *
+   * @param maxUnreplicatedMs a use that follows its record by more than this is sent at once too
    * @return the version that HAProxy should have; null if it must erase the entry
    */
-  @Nullable StickEntry add(StickChange change) {
-    return add(change, /* renew= */ false);
-  }
-
-  /** Sends an entry's last use at once, because its record is about to be deleted. */
-  public void renew(StickEntry local) {
-    if (!local.hasUnknownServer()) {
-      StickEntry unused = add(StickChange.of(local, local), /* renew= */ true);
-    }
-  }
-
-  private synchronized @Nullable StickEntry add(StickChange proposed, boolean renew) {
+  synchronized @Nullable StickEntry add(StickChange proposed, long maxUnreplicatedMs) {
     StickEntry entry = proposed.entry();
     if (!isCaughtUp() || isUnfit(entry)) {
       return entry;
     }
-    Pending changes = pending.getOrDefault(entry.key(), new Pending());
+    Pending changes = Objects.requireNonNullElseGet(pending.get(entry.key()), Pending::new);
     StickEntry committed = committed(entry);
     StickEntry afterSent = apply(changes.sent, committed, entry);
     StickEntry current = apply(changes.unsent, afterSent, entry);
@@ -187,7 +185,7 @@ public final class ChangeProposer {
                 && !next.hasSameDecisionsAs(current)
                 && next.layout().countsOnlyGpc0())
             || (current != null && config.needsRefresh(next, current))
-            || (renew && current != null && next.usedMs() > current.usedMs());
+            || (current != null && next.usedMs() - current.usedMs() > maxUnreplicatedMs);
     boolean changed = urgent || current == null || difference != StickEntry.Difference.NONE;
     if (changed && admit(entry.key(), changes)) {
       long basisMs =
@@ -200,8 +198,15 @@ public final class ChangeProposer {
     return next;
   }
 
+  /** Sends an entry's last use at once, because its record is about to be deleted. */
+  public void renew(StickEntry local) {
+    if (!local.hasUnknownServer()) {
+      StickEntry unused = add(StickChange.of(local, local), /* maxUnreplicatedMs= */ 0);
+    }
+  }
+
   private boolean admit(OpaqueKey key, Pending changes) {
-    if (isFull() && !pending.containsKey(key)) {
+    if (mayRefuse(key)) {
       overflowed = true;
       overflows++;
       return false;
@@ -214,8 +219,10 @@ public final class ChangeProposer {
     return true;
   }
 
-  synchronized boolean isFull() {
-    return pending.size() >= MAX_PENDING;
+  /** Returns whether the queue lacks this key and has no room for it. */
+  synchronized boolean mayRefuse(OpaqueKey key) {
+    double fill = (double) pending.size() / MAX_PENDING;
+    return !pending.admits(key, fill) && !pending.containsKey(key);
   }
 
   private void schedule(OpaqueKey key, Pending changes, boolean urgent) {
@@ -229,7 +236,7 @@ public final class ChangeProposer {
     } else if (changes.sent != null) {
       changes.urgent = true;
     } else {
-      due.putIfAbsent(key, now);
+      due.put(key, Objects.requireNonNullElse(due.get(key), now));
       scheduleRequest();
     }
   }
@@ -340,8 +347,8 @@ public final class ChangeProposer {
 
   /** Drops the changes of entries that an operator has purged or cleared. */
   public synchronized void discard(Predicate<OpaqueKey> keys) {
-    pending.keySet().removeIf(keys);
-    due.keySet().removeIf(keys);
+    pending.removeIf((key, changes) -> keys.test(key));
+    due.removeIf((key, dueNanos) -> keys.test(key));
   }
 
   private void sendIfDue() {
@@ -370,9 +377,12 @@ public final class ChangeProposer {
   private synchronized @Nullable Request takeNextRequest(List<SessionRecord> records) {
     long now = runtime.nanoTime();
     if (!deferred.isEmpty() && now - deferredUntilNanos >= 0) {
-      deferred.stream()
-          .filter(key -> pending.containsKey(key) && pending.get(key).unsent != null)
-          .forEach(key -> schedule(key, Objects.requireNonNull(pending.get(key)), true));
+      for (OpaqueKey key : deferred) {
+        Pending changes = pending.get(key);
+        if (changes != null && changes.unsent != null) {
+          schedule(key, changes, /* urgent= */ true);
+        }
+      }
       deferred.clear();
     } else if (!deferred.isEmpty()) {
       timer.runBy(deferredUntilNanos);
@@ -384,12 +394,10 @@ public final class ChangeProposer {
       scheduleRequest();
       return null;
     }
-    Request request = new Request(new HashMap<>(), due.values().stream().findFirst().orElse(now));
+    Request request = new Request(new HashMap<>(), oldestDueNanos(now));
     int bytes = 0;
-    for (Iterator<OpaqueKey> keys = due.keySet().iterator();
-        keys.hasNext() && hasRoom(records, bytes); ) {
-      OpaqueKey key = keys.next();
-      keys.remove();
+    while (!due.isEmpty() && hasRoom(records, bytes)) {
+      OpaqueKey key = due.removeNext();
       Pending changes = Objects.requireNonNull(pending.get(key));
       if (changes.sent == null) {
         changes.sent = changes.unsent;
@@ -412,6 +420,10 @@ public final class ChangeProposer {
       scheduleRequest();
     }
     return request;
+  }
+
+  private long oldestDueNanos(long nowNanos) {
+    return nowNanos - due.firstValues().mapToLong(dueNanos -> nowNanos - dueNanos).max().orElse(0);
   }
 
   private static boolean hasRoom(List<SessionRecord> records, int bytes) {
@@ -468,7 +480,7 @@ public final class ChangeProposer {
   /** Returns how long the oldest change has been due without being committed. */
   public synchronized Duration lag() {
     long now = runtime.nanoTime();
-    long oldest = due.values().stream().findFirst().orElse(now);
+    long oldest = oldestDueNanos(now);
     for (Request request : inFlight) {
       oldest = request.queuedNanos() - oldest < 0 ? request.queuedNanos() : oldest;
     }

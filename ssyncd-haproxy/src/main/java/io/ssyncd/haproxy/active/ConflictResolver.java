@@ -6,6 +6,7 @@ import io.ssyncd.haproxy.peers.TableDefinition;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.haproxy.table.MirroredTables;
+import io.ssyncd.haproxy.table.Turnover;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
@@ -190,9 +191,7 @@ public final class ConflictResolver {
     StickEntry wanted =
         undone && accepted.isBlank()
             ? null
-            : base == null
-                ? addWithoutBase(accepted)
-                : proposer.add(StickChange.of(accepted, base));
+            : base == null ? addWithoutBase(accepted) : propose(StickChange.of(accepted, base));
     // After a crossing, HAProxy may have either version. A busy client's counters would cross every
     // correction again, so only a decision is worth one.
     boolean uncertain = crossed && (current == null || !entry.hasSameDecisionsAs(current));
@@ -203,7 +202,7 @@ public final class ConflictResolver {
       // Until then, an outdated replica can make a change look as if it were committed.
       boolean known =
           before != null && !before.isUnreported() && entry.hasSameDecisionsAs(before.entry());
-      boolean unreported = proposer.isFull() || !(known || proposer.isCaughtUp());
+      boolean unreported = proposer.mayRefuse(entry.key()) || !(known || proposer.isCaughtUp());
       store(entry, unreported ? LocalEntry.Origin.UNREPORTED : LocalEntry.Origin.LIVE);
     }
   }
@@ -231,10 +230,15 @@ public final class ConflictResolver {
         && tables.onRecreated(entry.key());
   }
 
+  private @Nullable StickEntry propose(StickChange change) {
+    Turnover turnover = tables.mirror(change.entry().key().scope()).turnover;
+    return proposer.add(change, turnover.maxUnreplicatedMs(config.nowMs()));
+  }
+
   /** Proposes an entry of unknown ancestry. It keeps its server only if the cluster's is down. */
   private @Nullable StickEntry addWithoutBase(StickEntry entry) {
     StickEntry expected = proposer.expected(entry);
-    return proposer.add(
+    return propose(
         expected != null && entry.hasServer() && listener.hasDownServer(expected)
             ? StickChange.of(
                 entry.mergeWith(expected, /* keepServer= */ true, entry.usedMs()), expected)
@@ -259,7 +263,7 @@ public final class ConflictResolver {
         return entry;
       }
       if (local.isWrittenBySsyncd()) {
-        return null;
+        return local.isEvictedFrom(proposer.state()) ? entry : null;
       }
       if (proposer.isPurged(local.wasUsedAtUnknownTime() ? dated : entry)) {
         if (local.isUnreported() && local.hasTime() && local.hasTrustedServer()) {
@@ -289,7 +293,7 @@ public final class ConflictResolver {
 
   /** Keeps an entry from being proposed again after another balancer has changed it. */
   private void markAsReported(LocalEntry local, LocalEntry.Origin origin) {
-    if (!proposer.isFull()) {
+    if (!proposer.mayRefuse(local.entry().key())) {
       store(local.entry(), origin);
     }
   }
@@ -451,7 +455,7 @@ public final class ConflictResolver {
           && listener.hasDownServer(local.entry())
           && !listener.hasDownServer(move)) {
         StickEntry current = local.entry();
-        StickEntry wanted = proposer.add(StickChange.of(current.withServerOf(move), current));
+        StickEntry wanted = propose(StickChange.of(current.withServerOf(move), current));
         correct(current, current, wanted, nowMs);
       }
     }

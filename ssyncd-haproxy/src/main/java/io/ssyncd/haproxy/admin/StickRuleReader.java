@@ -5,10 +5,13 @@ import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.BiConsumer;
 
 /**
  * Reads the {@link StickRules} of a running HAProxy. No socket shows them, so they come from the
@@ -117,21 +120,40 @@ public final class StickRuleReader {
    */
   public static Map<String, Integer> parseByteRateFactors(String text) {
     Map<String, Integer> factors = new HashMap<>();
+    forEachTable(
+        text,
+        (table, words) ->
+            factors.merge(
+                table, byteRateFactor(words), (first, second) -> first.equals(second) ? first : 0));
+    factors.values().removeIf(factor -> factor == 0);
+    return factors;
+  }
+
+  /** Returns the tables with {@code nopurge}, which no socket shows either. */
+  public static Set<String> parseNopurgeTables(String text) {
+    Set<String> tables = new HashSet<>();
+    forEachTable(
+        text,
+        (table, words) -> {
+          if (words.contains("nopurge")) {
+            tables.add(table);
+          }
+        });
+    return tables;
+  }
+
+  /** Visits each table's name in the peers protocol, and the words of its line. */
+  private static void forEachTable(String text, BiConsumer<String, List<String>> visitor) {
     String proxy = "";
     for (String line : (Iterable<String>) text.lines()::iterator) {
       List<String> words = split(line);
       switch (words.size() < 2 ? "" : words.get(0)) {
         case "frontend", "backend", "listen" -> proxy = words.get(1);
-        case "stick-table", "table" ->
-            factors.merge(
-                words.get(0).equals("table") ? "/" + words.get(1) : proxy,
-                byteRateFactor(words),
-                (first, second) -> first.equals(second) ? first : 0);
+        case "stick-table" -> visitor.accept(proxy, words);
+        case "table" -> visitor.accept("/" + words.get(1), words);
         default -> {}
       }
     }
-    factors.values().removeIf(factor -> factor == 0);
-    return factors;
   }
 
   /** Returns 0 if the factor is unknown. HAProxy accepts a size from 1 to 1k. */

@@ -359,6 +359,11 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     return isIngesting() ? publisher.state() : null;
   }
 
+  /** Returns the replicated state, or null while the source is stopped. */
+  public @Nullable TableView state() {
+    return publisher.state();
+  }
+
   /** Returns whether the cluster is known to have a record with this key. */
   public boolean isReplicated(OpaqueKey key) {
     TableView state = publisher.state();

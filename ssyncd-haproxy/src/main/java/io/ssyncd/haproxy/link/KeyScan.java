@@ -79,6 +79,7 @@ final class KeyScan implements Runnable {
   private final LocalTables tables;
   private final Connector connector;
   private final SocketAddress adminSocket;
+  private final List<Scope> replicatedTables;
   private final long readNumber;
   private final boolean transferOutstanding;
 
@@ -96,7 +97,8 @@ final class KeyScan implements Runnable {
     this.tables = connection.session.tables;
     this.connector = connector;
     this.adminSocket = adminSocket;
-    this.readNumber = tables.onScanStarted();
+    this.replicatedTables = tables.onScanStarted();
+    this.readNumber = tables.readNumber();
     this.transferOutstanding = tables.replaced.mayStillSend();
   }
 
@@ -113,7 +115,7 @@ final class KeyScan implements Runnable {
       // HAProxy does not report the entries that it receives from a plain peer or an old process.
       boolean mayCount =
           peers.remotePeers() == 1 && !transferOutstanding && readNumber % SCANS_PER_LISTING != 0;
-      List<Scope> scopes = new ArrayList<>(tables.scopes());
+      List<Scope> scopes = new ArrayList<>(replicatedTables);
       scopes.addAll(tables.summed().scopes());
       for (Scope scope : scopes) {
         String name = scope.name().startsWith("/") ? section + scope.name() : scope.name();

@@ -128,8 +128,7 @@ public final class LocalTables implements MirroredTables {
 
   private volatile Map<Scope, Long> entryCounts = Map.of();
   private volatile boolean shrunk;
-  private volatile Map<Scope, Integer> sizeLimits = Map.of();
-  private volatile Set<Scope> smallerThanElsewhere = Set.of();
+  public final Evictions evictions = new Evictions();
 
   /** The tables of the previous connection, until a full write has repaired their transfer. */
   private @Nullable LocalTables predecessor;
@@ -248,11 +247,6 @@ public final class LocalTables implements MirroredTables {
     }
   }
 
-  /** Sets the {@code size} of the tables, which only the admin socket shows. */
-  public void setSizeLimits(Map<Scope, Integer> limits) {
-    sizeLimits = Map.copyOf(limits);
-  }
-
   /** Takes the number of entries in each table, as the admin socket shows it. */
   public void onEntriesCounted(Map<Scope, Long> counts) {
     Map<Scope, Long> previous = entryCounts;
@@ -281,17 +275,12 @@ public final class LocalTables implements MirroredTables {
 
   /** Returns the table's {@code size}, or {@link Integer#MAX_VALUE} if it is unknown. */
   public int sizeLimit(Scope scope) {
-    return sizeLimits.getOrDefault(scope, Integer.MAX_VALUE);
-  }
-
-  /** Names the tables whose evictions are not replicated, because another balancer has room. */
-  public void setSmallerThanElsewhere(Set<Scope> scopes) {
-    smallerThanElsewhere = Set.copyOf(scopes);
+    return evictions.sizeLimit(scope);
   }
 
   @Override
   public boolean mayEvict(Scope scope, long entries) {
-    return entries >= sizeLimit(scope) * 0.9;
+    return evictions.isNearlyFull(scope, entries);
   }
 
   /**
@@ -574,14 +563,33 @@ public final class LocalTables implements MirroredTables {
 
   @Override
   public void put(TableMirror mirror, LocalEntry local) {
-    if (size() >= config.maxMirroredEntries() && mirror.get(local.entry().key()) == null) {
+    // The table that has filled the mirrors must not keep the others out.
+    if (size() >= config.maxMirroredEntries()
+        && mirror.size() >= config.maxMirroredEntries() / mirrors.size()
+        && mirror.get(local.entry().key()) == null) {
       overflowedSinceRead = true;
       return;
     }
     int before = mirror.size();
     mirror.put(local);
-    noteIfNearlyFull(mirror.definition.scope(), mirror.size());
+    Scope scope = mirror.definition.scope();
+    noteIfNearlyFull(scope, mirror.size());
     size.addAndGet(mirror.size() - before);
+    if (mirror.size() > before) {
+      if (written && !fullWriteRunning) {
+        mirror.turnover.onNewKey(sizeLimit(scope), config.nowMs());
+      }
+      evictions.findSurplus(mirror, fullWriteRunning).forEach(this::dropEvicted);
+    }
+  }
+
+  private void dropEvicted(OpaqueKey key) {
+    LocalEntry local = publisher.isIngesting() ? get(key) : null;
+    if (local != null && !evictions.isSmallerThanElsewhere(key.scope())) {
+      publisher.onEvicted(local);
+    }
+    unmirrored.forget(key.scope());
+    remove(key);
   }
 
   @Override
@@ -661,7 +669,7 @@ public final class LocalTables implements MirroredTables {
       StickEntry dated = before == null ? entry : before.dateSuccessor(entry);
       put(mirror, new LocalEntry(dated, LocalEntry.Origin.LIVE));
       if (!withhold(dated)) {
-        publisher.onUsed(dated, before == null ? null : before.entry());
+        publisher.onUsed(dated, before == null ? null : before.entry(), mirror.turnover);
       }
     }
   }
@@ -680,14 +688,32 @@ public final class LocalTables implements MirroredTables {
         && !overflowed
         && !overflowedSinceRead
         && oversizedKeys.isEmpty()
-        && !sizeLimits.isEmpty()
+        && evictions.knowsSizes()
+        && !mayHaveUnreplicatedEntries()
         && (!publisher.isIngesting() || publisher.isVerifiedAsLeader());
   }
 
-  /** Returns the scan's {@link #readNumber}. */
-  long onScanStarted() {
+  /**
+   * The cluster refuses the new keys of a full {@code nopurge} table, even if HAProxy has just made
+   * room for them. Only a full read offers them again.
+   */
+  private boolean mayHaveUnreplicatedEntries() {
+    TableView state = publisher.state();
+    return state != null
+        && mirrors.keySet().stream()
+            .filter(scope -> evictions.isNopurge(scope) && mayEvict(scope, mirror(scope).size()))
+            .anyMatch(scope -> mirror(scope).size() > state.counts().getOrDefault(scope, 0));
+  }
+
+  /**
+   * Returns the tables that the scan must check. It leaves out those in a flood, because their keys
+   * change faster than a listing could match them. A full read would follow, and delay all tables.
+   */
+  List<Scope> onScanStarted() {
+    Set<Scope> inFlux = shrunk ? Set.of() : evictions.takeTablesInFlux();
     onCheckStarted();
-    return readNumber;
+    provenComplete.addAll(inFlux);
+    return mirrors.keySet().stream().filter(scope -> !inFlux.contains(scope)).toList();
   }
 
   private void onCheckStarted() {
@@ -891,13 +917,19 @@ public final class LocalTables implements MirroredTables {
   void resolveMissing(boolean mayDelete, long intervalMs) {
     summed.withdrawMissingEntries();
     TableView state = publisher.state();
-    Set<Scope> evicting = new HashSet<>(smallerThanElsewhere);
+    Set<Scope> evicting = new HashSet<>(mirrors.keySet());
     evicting.removeIf(
-        scope -> !mirrors.containsKey(scope) || !mayEvict(scope, mirror(scope).size()));
+        scope ->
+            !evictions.isSmallerThanElsewhere(scope) || !mayEvict(scope, mirror(scope).size()));
+    Map<Scope, Long> evictedUpToMs = new HashMap<>();
     forEachUnseen(
         local -> {
           OpaqueKey key = local.entry().key();
-          if (conflicts != null && awaitsOtherBalancers(local, intervalMs)) {
+          if (local.entry().usedMs()
+              <= evictedUpToMs.computeIfAbsent(
+                  key.scope(), scope -> evictions.evictedUpToMs(mirror(scope)))) {
+            dropEvicted(key);
+          } else if (conflicts != null && awaitsOtherBalancers(local, intervalMs)) {
             // With another origin, the entry would be proposed again after its deletion.
             put(mirror(key.scope()), new LocalEntry(local.entry(), LocalEntry.Origin.VERIFIED));
           } else if (!mayDelete || evicting.contains(key.scope()) || !publisher.mayDelete(local)) {
@@ -936,7 +968,7 @@ public final class LocalTables implements MirroredTables {
         || !proposer.isCaughtUp()) {
       return LossLog.Outcome.NEW_PROCESS;
     }
-    if (!sizeLimits.containsKey(scope)) {
+    if (sizeLimit(scope) == Integer.MAX_VALUE) {
       return LossLog.Outcome.SIZE_UNKNOWN;
     }
     // In the first three cases, HAProxy has more entries than the mirror.

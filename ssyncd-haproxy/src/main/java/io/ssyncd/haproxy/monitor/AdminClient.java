@@ -28,6 +28,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.locks.Lock;
@@ -79,6 +80,7 @@ public final class AdminClient {
   private volatile @Nullable HaproxyRelease haproxyRelease;
   private volatile @Nullable StickRules rules;
   private volatile Map<String, Integer> byteRateFactors = Map.of();
+  private volatile @Nullable Set<String> nopurgeTables;
   private volatile @Nullable String whyRulesAreUnknown;
   private volatile @Nullable String problem;
 
@@ -101,6 +103,7 @@ public final class AdminClient {
     this.lock = runtime.newLock();
     this.connector = config.connector();
     this.address = config.adminSocket();
+    this.nopurgeTables = address == null ? Set.of() : null;
   }
 
   /** Returns the servers as last read, or null if they are unknown. */
@@ -131,6 +134,14 @@ public final class AdminClient {
   /** Returns the {@code brates-factor} of the tables for which it is known. */
   Map<String, Integer> byteRateFactors() {
     return byteRateFactors;
+  }
+
+  /**
+   * Returns the tables that had {@code nopurge} when haproxy.cfg was last readable, or null before
+   * the first attempt to read it.
+   */
+  @Nullable Set<String> nopurgeTables() {
+    return nopurgeTables;
   }
 
   /** Returns null if the rules are known, or if the socket itself is the problem. */
@@ -232,6 +243,7 @@ public final class AdminClient {
         haproxyRelease,
         rules,
         byteRateFactors,
+        nopurgeTables,
         whyRulesAreUnknown,
         problem);
   }
@@ -255,11 +267,13 @@ public final class AdminClient {
       try {
         String text = StickRuleReader.load(socket, started);
         byteRateFactors = StickRuleReader.parseByteRateFactors(text);
+        nopurgeTables = StickRuleReader.parseNopurgeTables(text);
         rules = StickRuleReader.parse(text);
         clientPorts = ListenerReader.parse(text, text.contains("$") ? socket.run("show env") : "");
         whyRulesAreUnknown = null;
       } catch (StickRuleReader.UnknownException e) {
         rules = null;
+        nopurgeTables = Objects.requireNonNullElse(nopurgeTables, Set.of());
         whyRulesAreUnknown = e.getMessage();
         clientPorts =
             ClientPorts.unknown("haproxy.cfg cannot be interpreted (haproxy-rules-unchecked)");
@@ -289,7 +303,7 @@ public final class AdminClient {
     // During a reload, a poll can reach the next process, whose tables may have other sizes.
     if (inspected != tables) {
       unsharedTables = List.copyOf(unshared);
-      tables.setSizeLimits(sizes);
+      tables.evictions.setSizeLimits(sizes);
     }
     entryCounts = Map.copyOf(counts);
   }

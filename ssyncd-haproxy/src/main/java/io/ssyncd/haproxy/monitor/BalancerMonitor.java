@@ -10,6 +10,7 @@ import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Bytes;
@@ -52,6 +53,7 @@ public final class BalancerMonitor {
   private final HaproxyLink link;
   private final ServerComparison comparison;
   private final LocalServicesFile localServices;
+  private final TableCapacities capacities = new TableCapacities();
   private long lastPollNanos;
   private long rulesEqualNanos;
   private boolean rulesDiffer;
@@ -142,6 +144,15 @@ public final class BalancerMonitor {
       LocalTables tables, OtherBalancers others, Map<String, Set<String>> keys) {
     SortedMap<String, Integer> sizes = new TreeMap<>();
     tables.scopes().forEach(scope -> sizes.put(scope.name(), tables.sizeLimit(scope)));
+    Set<String> nopurge = admin.nopurgeTables();
+    Map<String, Map<String, Integer>> reported = new HashMap<>();
+    others.inventories().forEach((member, its) -> reported.put(member, its.tableSizes()));
+    capacities.update(sizes, reported, exchange.otherBalancers(), nopurge);
+    tables.evictions.setNopurge(Objects.requireNonNullElse(nopurge, Set.of()));
+    tables.evictions.setSmallerThanElsewhere(
+        tables.scopes().stream()
+            .filter(scope -> capacities.isLargerAnywhere(scope.name(), tables.sizeLimit(scope)))
+            .collect(Collectors.toSet()));
     StickRules rules = admin.rules();
     exchange.publish(
         new Inventory(
@@ -151,6 +162,10 @@ public final class BalancerMonitor {
             rules == null ? null : rules.forTables(sizes::containsKey),
             config.activeActive(),
             comparison.establishedServices()));
+  }
+
+  public TableCapacity capacity(Scope table) {
+    return capacities.of(table.name());
   }
 
   /** Returns whether this member lacks a table that it should have. */
@@ -229,10 +244,6 @@ public final class BalancerMonitor {
   private Findings compare(LocalTables tables, TableView state, OtherBalancers others) {
     Findings found = new Findings();
     StickTableCheck.run(config, tables, admin.unsharedTables(), state, others, found);
-    tables.setSmallerThanElsewhere(
-        tables.scopes().stream()
-            .filter(scope -> others.haveLargerTable(scope.name(), tables.sizeLimit(scope)))
-            .collect(Collectors.toSet()));
 
     List<Server> servers = admin.servers();
     Map<String, Set<String>> keys = servers == null ? Map.of() : findServerKeys(state);

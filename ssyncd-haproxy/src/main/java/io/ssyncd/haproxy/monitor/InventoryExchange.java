@@ -168,6 +168,12 @@ public final class InventoryExchange {
     }
   }
 
+  /** See {@link PeerEndpoints#otherBalancers}. */
+  Set<String> otherBalancers() {
+    PeerEndpoints endpoints = cluster;
+    return endpoints == null ? Set.of() : endpoints.otherBalancers();
+  }
+
   OtherBalancers view() {
     PeerEndpoints endpoints = cluster;
     return endpoints == null

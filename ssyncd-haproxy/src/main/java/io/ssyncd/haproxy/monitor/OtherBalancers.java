@@ -58,12 +58,6 @@ record OtherBalancers(
     return inventories.values().stream().anyMatch(each -> each.tableSizes().containsKey(table));
   }
 
-  boolean haveLargerTable(String table, int size) {
-    return inventories.values().stream()
-        .map(inventory -> inventory.tableSizes().getOrDefault(table, 0))
-        .anyMatch(theirs -> theirs > size && theirs != Integer.MAX_VALUE);
-  }
-
   /** Returns the balancers whose servers are unknown. */
   SortedSet<String> withoutServers() {
     SortedSet<String> members = new TreeSet<>(silent);

@@ -99,8 +99,10 @@ public final class ChangePublisher {
    * Handles a client's use of an entry.
    *
    * @param before the previous local version, which may be queued but not committed yet
+   * @param turnover of the entry's table
    */
-  public synchronized void onUsed(StickEntry entry, @Nullable StickEntry before) {
+  public synchronized void onUsed(
+      StickEntry entry, @Nullable StickEntry before, Turnover turnover) {
     TableView state = state();
     if (state == null) {
       return;
@@ -121,7 +123,8 @@ public final class ChangePublisher {
     StickEntry.Difference difference =
         Collections.max(List.of(entry.differenceFrom(before), entry.differenceFrom(replicated)));
     if (difference == StickEntry.Difference.SERVER_OR_TAG
-        || config.needsRefresh(entry, replicated)) {
+        || config.needsRefresh(entry, replicated)
+        || entry.usedMs() - replicated.usedMs() > turnover.maxUnreplicatedMs(entry.usedMs())) {
       put(entry);
     } else if (difference != StickEntry.Difference.NONE) {
       defer(entry);
@@ -165,6 +168,7 @@ public final class ChangePublisher {
     if (standby == null
         || local.isWrittenBySsyncd()
         || !local.isErasable()
+        || local.isEvictedFrom(state)
         || entry.isExpiredAt(config.nowMs())) {
       return true;
     }
@@ -240,6 +244,19 @@ public final class ChangePublisher {
       pendingDeletions.put(key, record.usedMs());
     }
     return queued;
+  }
+
+  /**
+   * Drops the record of an entry that this leader's HAProxy has evicted, so that it cannot outlast
+   * a later {@code clear table}. If the queue is full, new keys displace the record instead.
+   */
+  public synchronized void onEvicted(LocalEntry evicted) {
+    Intake intake = leader;
+    OpaqueKey key = evicted.entry().key();
+    if (intake != null && intake.table().get(key) != null && mayDelete(evicted)) {
+      deferred.remove(key);
+      boolean unused = intake.offer(new Mutation.Delete(key, /* evicted= */ true));
+    }
   }
 
   /** Returns whether a write must skip the record, because this leader is deleting it. */

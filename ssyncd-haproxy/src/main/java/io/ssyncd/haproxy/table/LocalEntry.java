@@ -78,7 +78,19 @@ public record LocalEntry(StickEntry entry, Origin origin) {
 
   /** Returns whether the cluster may have deleted this entry after its last use. */
   public boolean isStaleCopy(TableView state) {
-    return Staleness.of(state, entry.key(), lastUse()).isLeftover();
+    return Staleness.of(state, entry.key(), lastUse()).isLeftover() && !isEvictedFrom(state);
+  }
+
+  /**
+   * Returns whether the cluster lacks this entry only because its table was full. A deletion of the
+   * key or a purge in the table since the last use takes precedence.
+   */
+  public boolean isEvictedFrom(TableView state) {
+    long usedMs = entry.usedMs() - TIME_TOLERANCE_MS;
+    return usedMs <= state.evictedUpToMs(entry.key().scope()).orElse(Long.MIN_VALUE)
+        && usedMs > state.droppedAtMs(entry.key()).orElse(Long.MIN_VALUE)
+        && usedMs > state.clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE)
+        && state.get(entry.key()) == null;
   }
 
   public Staleness.Use lastUse() {

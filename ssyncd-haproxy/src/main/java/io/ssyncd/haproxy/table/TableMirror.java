@@ -9,6 +9,8 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.table.packed.PackedMap;
 import io.ssyncd.table.packed.PackedMapView;
 import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.Consumer;
@@ -27,6 +29,7 @@ public final class TableMirror {
   private static final List<LocalEntry.Origin> ORIGINS = List.of(LocalEntry.Origin.values());
 
   public final TableDefinition definition;
+  public final Turnover turnover;
   private final PackedMap entries = new PackedMap(0);
   private final ByteBuffer scratch;
   private byte mark;
@@ -44,6 +47,7 @@ public final class TableMirror {
 
   public TableMirror(TableDefinition definition, ByteBuffer scratch) {
     this.definition = definition;
+    this.turnover = new Turnover(definition.layout().expireMs());
     this.scratch = scratch;
   }
 
@@ -164,6 +168,46 @@ public final class TableMirror {
         visitor.accept(PackedKeyMap.unpackKey(definition.scope(), from, at), usedMs);
       }
     }
+  }
+
+  /**
+   * Returns the last use of the entry that is at this rank among the most recently used, counted
+   * from 1. Returns {@link Long#MIN_VALUE} if there are fewer entries.
+   */
+  public long lastUseAtRank(int rank) {
+    if (rank > size()) {
+      return Long.MIN_VALUE;
+    }
+    long[] times = new long[size()];
+    PackedMapView.Cursor cursor = entries.copyOnWriteView().cursor();
+    for (int i = 0; cursor.next(); i++) {
+      byte[] from = cursor.bytes();
+      times[i] = ByteBuffer.wrap(from).getLong(originOffset(from, cursor.offset()) + 1);
+    }
+    Arrays.sort(times);
+    return times[times.length - rank];
+  }
+
+  /** Returns the number of entries that were stored since {@link #markAllUnseen}. */
+  public int seenCount() {
+    int seen = 0;
+    PackedMapView.Cursor cursor = entries.copyOnWriteView().cursor();
+    while (cursor.next()) {
+      byte[] from = cursor.bytes();
+      seen += from[originOffset(from, cursor.offset()) - 1] == mark ? 1 : 0;
+    }
+    return seen;
+  }
+
+  /** Returns the keys of all entries except this many of the most recently used. */
+  public List<OpaqueKey> keysBeyondNewest(int count) {
+    long lastMs = lastUseAtRank(count + 1);
+    List<OpaqueKey> tied = new ArrayList<>();
+    List<OpaqueKey> older = new ArrayList<>();
+    forEachUsedBefore(lastMs + 1, (key, usedMs) -> (usedMs < lastMs ? older : tied).add(key));
+    // The entries' order is random, so the keys decide.
+    tied.stream().sorted().limit(Math.max(0, size() - count - older.size())).forEach(older::add);
+    return older;
   }
 
   /** Records that HAProxy has every entry that ssyncd has sent. */

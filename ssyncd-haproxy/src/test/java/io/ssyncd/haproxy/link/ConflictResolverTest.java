@@ -351,7 +351,7 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   void anEvictionMovesNoClient() {
     write(entry("a", 0, 0));
     pass(2000);
-    tables.setSizeLimits(Map.of(SCOPE, 1));
+    tables.evictions.setSizeLimits(Map.of(SCOPE, 1));
     use("b", 0, 0);
     assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=0 gpc0=0");
   }

@@ -62,6 +62,11 @@ public record ClockAdjustedTableView(
     return shift(table.get().deletionsKnownSinceMs(), -aheadMs.applyAsLong(StickTableClock.KIND));
   }
 
+  @Override
+  public OptionalLong evictedUpToMs(Scope scope) {
+    return shift(table.get().evictedUpToMs(scope), -aheadMs.applyAsLong(scope.kind()));
+  }
+
   private static OptionalLong shift(OptionalLong time, long ms) {
     return time.isEmpty() ? time : OptionalLong.of(time.getAsLong() + ms);
   }

@@ -14,6 +14,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,9 +65,18 @@ public final class EndpointRequestRouter {
 
     @Override
     public Set<String> reachableBalancers() {
+      return otherBalancers(LogMember::reachable);
+    }
+
+    @Override
+    public Set<String> otherBalancers() {
+      return otherBalancers(member -> true);
+    }
+
+    private Set<String> otherBalancers(Predicate<LogMember> filter) {
       Set<String> names = new HashSet<>();
       for (LogMember member : raft.members()) {
-        if (member.reachable() && !member.witness() && !member.name().equals(self)) {
+        if (filter.test(member) && !member.witness() && !member.name().equals(self)) {
           names.add(member.name());
         }
       }

@@ -176,6 +176,11 @@ public final class LeaderFeeds {
     }
   }
 
+  /** See {@link IngestBatcher#evictIfOverBounds}. */
+  public void evictIfOverBounds() {
+    ingest.evictIfOverBounds();
+  }
+
   public boolean mustConvertTimestampsAgain() {
     return Lists.any(feeds.values(), LeaderFeed::mustConvertTimestampsAgain);
   }

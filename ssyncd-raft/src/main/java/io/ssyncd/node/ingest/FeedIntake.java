@@ -4,18 +4,17 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.RecordCodec;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.concurrent.FairQueue;
 import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Iterator;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Queue;
 import java.util.Set;
@@ -26,15 +25,17 @@ import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Queues the local changes of one proxy or group of kernel tables for the Raft log, during one
- * leader term. Holds the latest change per key, in the order in which the keys first arrived.
+ * leader term. Holds the latest change per key in a {@link FairQueue}.
  *
- * <p>A full queue drops changes to new keys and changes that enlarge a record. Once the queue has
- * mostly drained, all local records are compared with the replicated state (a full resync).
+ * <p>A full queue drops changes to new keys and changes that enlarge a record, apart from those
+ * that fit into the reserve of the {@code FairQueue}. Once the queue has mostly drained, all local
+ * records are compared with the replicated state (a full resync).
  *
  * <p>An overflow keeps the changes that are already queued. Otherwise a table that is larger than
  * the queue could never be replicated completely.
@@ -61,7 +62,10 @@ public final class FeedIntake implements PollingIntake {
   private final Runnable onReplaced;
   private final BooleanSupplier readsLabels;
 
-  private final Map<Object, Mutation> pending = new LinkedHashMap<>();
+  private final FairQueue<Object, Mutation> pending =
+      new FairQueue<>(
+          key -> key instanceof SessionKey each ? each.scopeName() : ((Scope) key).name(),
+          this::mayOvertake);
 
   /** The changes from this queue that are in the batch awaiting its commit. */
   private final List<Mutation> inFlight = new ArrayList<>();
@@ -180,8 +184,7 @@ public final class FeedIntake implements PollingIntake {
       Object key = keyOf(mutation);
       Mutation before = pending.get(key);
       int addedBytes = estimateBytes(mutation) - (before == null ? 0 : estimateBytes(before));
-      boolean tooMany = before == null && pending.size() >= maxKeys;
-      if (tooMany || addedBytes > 0 && bytes + addedBytes > MAX_BYTES) {
+      if (addedBytes > 0 && !pending.admits(key, fill(before, addedBytes))) {
         markOverflowedAndWarn();
         return false;
       }
@@ -194,6 +197,19 @@ public final class FeedIntake implements PollingIntake {
     }
     onChangeQueued.run();
     return true;
+  }
+
+  /** Returns the share of the limits that precede the last key or byte of a change. */
+  private double fill(@Nullable Mutation replaced, int addedBytes) {
+    double keys = replaced == null ? (double) pending.size() / maxKeys : 0;
+    return Math.max(keys, (bytes + addedBytes - 1.0) / MAX_BYTES);
+  }
+
+  /** Selects the established clients. No change may overtake the deletion of its whole table. */
+  private boolean mayOvertake(Object key) {
+    return key instanceof SessionKey each
+        && !pending.containsKey(each.scope())
+        && table.get(each) != null;
   }
 
   /** A closed queue must not publish, because its successor shares the counters. */
@@ -245,8 +261,8 @@ public final class FeedIntake implements PollingIntake {
     synchronized (pending) {
       applyCommands();
       boolean moved = false;
-      for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
-        Mutation mutation = next.next();
+      while (!pending.isEmpty()) {
+        Mutation mutation = pending.next().getValue();
         if (!isSupportedByAllMembers.test(kindOf(mutation))) {
           // Some member does not support this record kind. Skip the remaining changes too, because
           // all changes in this queue have the same kind.
@@ -257,22 +273,36 @@ public final class FeedIntake implements PollingIntake {
                 ? recordFilter.apply(put.session()).map(Mutation.Put::new).orElse(null)
                 : mutation;
         if (filtered != null) {
-          if (!limits.admitIfWithinRecordLimit(filtered)) {
-            refused = true;
-            counters.countRefusedRecord();
-          } else if (addToBatchUnlessFull(batch, filtered)) {
-            moved = true;
-            inFlight.add(filtered);
-          } else {
+          Mutation logged = toLogged(filtered, limits);
+          Admission admission = limits.admit(logged);
+          if (admission == Admission.BATCH_FULL
+              || (admission == Admission.ADMITTED && !addToBatchUnlessFull(batch, logged))) {
             break;
           }
+          if (admission == Admission.ADMITTED) {
+            moved = true;
+            inFlight.add(filtered);
+          } else if (admission == Admission.REFUSED) {
+            refused = true;
+            counters.countRefusedRecord();
+          }
         }
-        next.remove();
+        pending.removeNext();
         bytes -= estimateBytes(mutation);
       }
       publishDepth();
       return moved;
     }
+  }
+
+  /** Converts a change to the log's clock, and to a form that all members support. */
+  private Mutation toLogged(Mutation mutation, RecordLimiter limits) {
+    if (mutation instanceof Mutation.Put put) {
+      return new Mutation.Put(put.session().later(aheadMs.applyAsLong(kindOf(put))));
+    }
+    return mutation instanceof Mutation.Delete delete && !limits.mayEvict()
+        ? new Mutation.Delete(delete.key())
+        : mutation;
   }
 
   /** Forgets the in-flight changes. Called after their batch was committed. */
@@ -290,10 +320,7 @@ public final class FeedIntake implements PollingIntake {
    */
   private boolean addToBatchUnlessFull(BatchBuilder batch, Mutation mutation) {
     try {
-      return batch.add(
-          mutation instanceof Mutation.Put put
-              ? new Mutation.Put(put.session().later(aheadMs.applyAsLong(kindOf(put))))
-              : mutation);
+      return batch.add(mutation);
     } catch (IllegalArgumentException e) {
       counters.countOversizedChange();
       log.error("{}: A change cannot be encoded and is not replicated: {}", name, e.getMessage());
@@ -378,7 +405,7 @@ public final class FeedIntake implements PollingIntake {
             inFlight.stream()
                 .filter(each -> !pending.containsKey(keyOf(each)))
                 .filter(each -> !pending.containsKey(each.scope())),
-            pending.values().stream())
+            pending.values())
         .forEach(
             mutation -> {
               if (mutation instanceof Mutation.Put put) {
@@ -430,13 +457,8 @@ public final class FeedIntake implements PollingIntake {
   }
 
   private void dropPendingChanges(Predicate<Mutation> obsolete) {
-    for (Iterator<Mutation> next = pending.values().iterator(); next.hasNext(); ) {
-      Mutation mutation = next.next();
-      if (obsolete.test(mutation)) {
-        next.remove();
-        bytes -= estimateBytes(mutation);
-      }
-    }
+    pending.removeIf((key, mutation) -> obsolete.test(mutation));
+    bytes = pending.values().mapToLong(FeedIntake::estimateBytes).sum();
   }
 
   static Kind kindOf(Mutation mutation) {

@@ -84,6 +84,7 @@ public final class IngestBatcher {
   private long sequence;
   private int roundRobinOffset;
   private boolean pollScheduled;
+  private boolean excessFound;
   private long nextBatchNanos;
 
   private final List<DrainRequest> drains = new ArrayList<>();
@@ -206,6 +207,24 @@ public final class IngestBatcher {
     }
   }
 
+  /**
+   * Starts evicting if a stick table's bound has become smaller than the table. No event signals
+   * that, so call regularly. Thread-safe.
+   */
+  public void evictIfOverBounds() {
+    if (limits.hasExcess() && mayEvict()) {
+      thread.execute(
+          () -> {
+            excessFound = true;
+            proposeNextBatch();
+          });
+    }
+  }
+
+  private boolean mayEvict() {
+    return gate.mayProposeEntriesOfFormat(EntryCodec.EVICTIONS);
+  }
+
   /** Ends the pause between two batches, because a queue holds a full batch. Thread-safe. */
   private void onFullBatchQueued() {
     thread.execute(this::proposeNextBatch);
@@ -300,7 +319,6 @@ public final class IngestBatcher {
       return;
     }
     builder.clear();
-    limits.resetForNewBatch();
     Set<FeedIntake> from = drainQueuesIntoBatch();
     if (builder.mutations() > 0) {
       byte[] bytes = builder.encode(member, leaderTerm.firstEntryIndex(), sequence + 1);
@@ -318,7 +336,8 @@ public final class IngestBatcher {
   }
 
   private boolean hasChangesQueued() {
-    return Lists.any(intakes, FeedIntake::needsBatch)
+    return excessFound
+        || Lists.any(intakes, FeedIntake::needsBatch)
         || (proposals != null && !proposals.isEmpty());
   }
 
@@ -364,6 +383,9 @@ public final class IngestBatcher {
     for (SessionKey key : deletedAgain) {
       boolean unused = builder.add(new Mutation.Delete(key));
     }
+    limits.startBatch(builder, mayEvict());
+    // The next batch follows without a new change if this one has begun to evict an excess.
+    excessFound = builder.mutations() > deletedAgain.size();
     FeedIntake ahead = priorityIntake;
     if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::mayPropose)) {
       from.add(ahead);

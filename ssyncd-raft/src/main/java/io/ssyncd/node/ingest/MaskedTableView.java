@@ -37,6 +37,11 @@ record MaskedTableView(TableView table, Set<SessionKey> hidden) implements Table
   }
 
   @Override
+  public OptionalLong evictedUpToMs(Scope scope) {
+    return table.evictedUpToMs(scope);
+  }
+
+  @Override
   public OptionalLong clearedOrPurgedAtMs(Scope scope) {
     return table.clearedOrPurgedAtMs(scope);
   }

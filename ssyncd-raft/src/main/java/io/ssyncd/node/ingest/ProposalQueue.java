@@ -162,15 +162,20 @@ public final class ProposalQueue implements TableListener {
                 ? table.get(key)
                 : earlier instanceof Mutation.Put put ? put.session() : null;
         Mutation decision = request.decider().decide(proposal, held, table);
-        if (decision != null && limits.admitIfWithinRecordLimit(decision)) {
-          if (!batch.add(decision)) {
-            return;
-          }
+        if (decision == null) {
+          continue;
+        }
+        Admission admission = limits.admit(decision);
+        if (admission == Admission.BATCH_FULL
+            || (admission == Admission.ADMITTED && !batch.add(decision))) {
+          return;
+        }
+        if (admission == Admission.ADMITTED) {
           inBatch.put(key, decision);
           if (earlier == null && held != null) {
             derivedKeys.add(key);
           }
-        } else if (decision != null && key.kind().isOverride()) {
+        } else if (key.kind().isOverride()) {
           request.done().complete(false);
         }
       }

@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.function.Function;
@@ -80,7 +81,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     SortedSet<Integer> formats = new TreeSet<>(services);
     formats.add(LABELS);
     formats.add(IDENTITY);
-    formats.add(EntryCodec.CLEAR_OR_PURGE_TIMES);
+    formats.addAll(EntryCodec.RULES);
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll()) {
         formats.add(kind.code());
@@ -167,11 +168,14 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
 
   @Override
   public byte[] withNewFormats(byte[] entry) {
-    int form = EntryCodec.CLEAR_OR_PURGE_TIMES;
-    return table.forms().contains(form)
-            || !members.membersNotKnownToSupportLogFormat(form).isEmpty()
-        ? entry
-        : EntryCodec.withForm(entry, form);
+    Set<Integer> adopted = table.forms();
+    byte[] extended = entry;
+    for (int form : EntryCodec.RULES) {
+      if (!adopted.contains(form) && members.membersNotKnownToSupportLogFormat(form).isEmpty()) {
+        extended = EntryCodec.withForm(extended, form);
+      }
+    }
+    return extended;
   }
 
   /**

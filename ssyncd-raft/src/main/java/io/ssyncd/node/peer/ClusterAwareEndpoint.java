@@ -1,6 +1,7 @@
 package io.ssyncd.node.peer;
 
 import io.ssyncd.node.Endpoint;
+import io.ssyncd.session.Scope;
 import java.io.IOException;
 import java.util.concurrent.CompletableFuture;
 
@@ -15,6 +16,11 @@ public interface ClusterAwareEndpoint extends Endpoint {
   /** Replaces {@link #respond} in an endpoint whose responses need I/O. Never blocks. */
   default CompletableFuture<byte[]> respondAsync(String member, byte[] request) {
     return CompletableFuture.completedFuture(respond(member, request));
+  }
+
+  /** Returns how many records the cluster may keep of a table. Never blocks. */
+  default TableCapacity capacity(Scope table) {
+    return TableCapacity.UNKNOWN;
   }
 
   /** Returns whether a planned handover must wait for {@link #queuePendingChanges}. */

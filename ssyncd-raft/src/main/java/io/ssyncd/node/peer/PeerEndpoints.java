@@ -13,6 +13,11 @@ public interface PeerEndpoints {
   /** Returns the other members that are reachable and are not witnesses. */
   Set<String> reachableBalancers();
 
+  /** Returns the other members that are not witnesses, whether or not they are reachable. */
+  default Set<String> otherBalancers() {
+    return reachableBalancers();
+  }
+
   /** Returns this member's open endpoints of all record kinds that cooperate with other members. */
   default List<ClusterAwareEndpoint> localEndpoints() {
     return List.of();

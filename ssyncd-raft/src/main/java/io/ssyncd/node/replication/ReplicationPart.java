@@ -30,10 +30,13 @@ import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.merge.ProposalRouter;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -83,7 +86,9 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
     this.context = context;
     this.cluster = cluster;
     standbySyncConfig = config.materialise();
-    limits = new RecordLimiter(config.limits(), context.tuning().maxRecordBytes(), context.table());
+    limits =
+        new RecordLimiter(
+            config.limits(), context.tuning().maxRecordBytes(), context.table(), this::capacityOf);
     feeds =
         new LocalFeedRegistry(
             runtime,
@@ -149,6 +154,17 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
         SLOW_INITIAL_SYNC,
         standbySync::initialSyncWaits,
         standbySync::syncLagWarning);
+  }
+
+  private TableCapacity capacityOf(Scope table) {
+    for (LocalFeed local : feeds.allFeeds()) {
+      ClusterAwareEndpoint endpoint =
+          local.feed().kind() == table.kind() ? local.clusterAwareEndpoint() : null;
+      if (endpoint != null) {
+        return endpoint.capacity(table);
+      }
+    }
+    return TableCapacity.UNKNOWN;
   }
 
   @Override
@@ -364,6 +380,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
     LeaderFeeds leading = promotion.leaderFeedsOfCurrentTerm();
     if (leading != null) {
       leading.resyncIfBackBelowRecordLimit(limits);
+      leading.evictIfOverBounds();
     }
     if (cluster.replica().releaseIfObsolete()) {
       // The records that were written may have included uncommitted changes.

@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.NodeTuning;
+import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
@@ -23,7 +24,10 @@ class FeedIntakeTest {
   private final IngestQueueCounters counters = new IngestQueueCounters(MemberRuntime.system());
   private final RecordLimiter limits =
       new RecordLimiter(
-          new NodeConfig.Limits(1_000_000, 1_000_000), NodeTuning.MAX_RECORD_BYTES, table);
+          new NodeConfig.Limits(1_000_000, 1_000_000),
+          NodeTuning.MAX_RECORD_BYTES,
+          table,
+          scope -> TableCapacity.UNKNOWN);
   private int wakeUps;
 
   private FeedIntake intake(Feed feed, int keys) {
@@ -36,8 +40,9 @@ class FeedIntakeTest {
   }
 
   private boolean drainOneBatch(FeedIntake intake) {
-    limits.resetForNewBatch();
-    return intake.drainInto(new BatchBuilder(), limits, kind -> true);
+    BatchBuilder batch = new BatchBuilder();
+    limits.startBatch(batch, /* mayEvict= */ true);
+    return intake.drainInto(batch, limits, kind -> true);
   }
 
   @Test

@@ -6,6 +6,7 @@ import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
@@ -75,7 +76,9 @@ class ProposalQueueTest {
 
   private byte[] buildBatch(Set<SessionKey> deletedAgain) {
     BatchBuilder batch = new BatchBuilder();
-    RecordLimiter limits = new RecordLimiter(NodeConfig.Limits.of(Map.of()), Long.MAX_VALUE, table);
+    RecordLimiter limits =
+        new RecordLimiter(
+            NodeConfig.Limits.of(Map.of()), Long.MAX_VALUE, table, scope -> TableCapacity.UNKNOWN);
     run(() -> queue.drainInto(batch, limits, deletedAgain));
     return batch.encode("lb1", 1, ++sequence);
   }
@@ -96,9 +99,13 @@ class ProposalQueueTest {
     CompletableFuture<Boolean> request =
         queue.submit(file.kind(), (each, held, state) -> new Mutation.Put(each), two);
     RecordLimiter limits =
-        new RecordLimiter(NodeConfig.Limits.of(Map.of(file.kind(), 1)), Long.MAX_VALUE, table);
-    limits.resetForNewBatch();
+        new RecordLimiter(
+            NodeConfig.Limits.of(Map.of(file.kind(), 1)),
+            Long.MAX_VALUE,
+            table,
+            scope -> TableCapacity.UNKNOWN);
     BatchBuilder batch = new BatchBuilder();
+    limits.startBatch(batch, /* mayEvict= */ true);
     run(() -> queue.drainInto(batch, limits, Set.of()));
     commit(batch.encode("lb1", 1, 1));
     assertThat(request).isCompletedWithValue(false);
