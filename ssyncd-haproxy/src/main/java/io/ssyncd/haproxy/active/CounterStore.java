@@ -106,7 +106,7 @@ public final class CounterStore {
       remove(share, entry.key());
       return true;
     }
-    if (size >= config.maxMirroredEntries() && share.mark(entry.key()) < 0) {
+    if (isFullFor(share.scope) && share.mark(entry.key()) < 0) {
       overflows++;
       lastOverflowMs = nowMs;
       return false;
@@ -115,6 +115,14 @@ public final class CounterStore {
     share.put(entry, mark, nowMs);
     size += share.size() - before;
     return true;
+  }
+
+  /** The table that has filled the store must not keep the others out. */
+  private boolean isFullFor(Scope table) {
+    int max = config.maxMirroredEntries();
+    return size >= max
+        && tables.getOrDefault(table, Map.of()).values().stream().mapToInt(CounterShare::size).sum()
+            >= max / Math.max(1, tables.size());
   }
 
   synchronized void remove(CounterShare share, OpaqueKey key) {

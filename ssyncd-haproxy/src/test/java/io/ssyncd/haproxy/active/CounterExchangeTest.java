@@ -20,6 +20,7 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -92,7 +93,7 @@ class CounterExchangeTest {
         StickEntry entry =
             new StickEntry(
                 key, LAYOUT, nowMs, Bytes.EMPTY, new long[] {9, requests, nowMs, requests, 0});
-        store.put(store.define(CounterStore.SELF, SCOPE, LAYOUT), entry, 1, nowMs);
+        store.put(store.define(CounterStore.SELF, key.scope(), LAYOUT), entry, 1, nowMs);
         exchange.onOwnChange(key, /* repeatedUse= */ false);
       }
     }
@@ -142,6 +143,20 @@ class CounterExchangeTest {
     await()
         .pollInterval(Duration.ofMillis(10))
         .untilAsserted(() -> assertThat(member.sum(key)).isEqualTo(expected));
+  }
+
+  @Test
+  void aTableThatFillsTheStoreLeavesRoomForAnother() {
+    Member member = new Member("lb1", 0, 50);
+    Scope logins = new Scope(SCOPE.kind(), "logins");
+    member.store.define(CounterStore.SELF, logins, LAYOUT);
+    for (int i = 0; i < 200; i++) {
+      member.count(new OpaqueKey(SCOPE, Bytes.utf8("bot" + i)), 1);
+    }
+    assertThat(member.store.size()).isEqualTo(100);
+
+    member.count(new OpaqueKey(logins, Bytes.utf8("client")), 1);
+    assertThat(member.store.ownShare(logins).size()).isOne();
   }
 
   @Test
