@@ -27,8 +27,9 @@
  *   <li>A message holds at most 16 KiB, a table name 255 bytes and a server name 1,024 bytes, and
  *       there are at most 4,096 tables. Beyond that, the connection ends with {@code
  *       haproxy-malformed}.
- *   <li>The mirror holds twice {@code haproxy.max-entries}, and then raises {@code
- *       haproxy-table-full}.
+ *   <li>A table's mirror holds a quarter more than its {@code size}; see {@code Evictions}. All
+ *       mirrors hold twice {@code haproxy.max-entries}, and then raise {@code haproxy-table-full}.
+ *       Only the tables below an equal share of that limit still grow.
  *   <li>At most 65,536 entries have deferred counters. Further changes are replicated at once.
  *   <li>If more than 262,144 keys await a standby's write, the next write compares all entries.
  *   <li>The compressed list of tables and servers holds 256 KiB, or more than 20,000 servers. A

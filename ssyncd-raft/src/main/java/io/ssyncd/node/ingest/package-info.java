@@ -5,8 +5,9 @@
  * <h2>Queues</h2>
  *
  * <p>Each ingest queue holds the latest change per key, up to 262,144 keys and 96 MiB. A full queue
- * drops changes to keys that are not already queued. When it drains, ssyncd compares all local
- * records with the replicated state (a full resync).
+ * drops changes to keys that are not already queued, apart from a reserve for the tables and the
+ * clients that have not filled it. When it drains, ssyncd compares all local records with the
+ * replicated state (a full resync).
  *
  * <p>An overflow does not discard queued changes. A large Pound sends its sessions faster than the
  * log commits them, so a resync that started over after each overflow would never finish. A dropped

@@ -72,7 +72,8 @@ public enum RecordWarning implements WarningType {
       "Raise http.max-sessions, or max-entries in haproxy, recent or nft.",
       "`haproxy.max-entries`, `http.max-sessions`, `recent.max-entries` or `nft.max-entries` was"
           + " reached. Records were rejected and are not replicated. Below 95% of the limit, the"
-          + " warning clears and the leader reads those records again.",
+          + " warning clears and the leader reads those records again. For HAProxy, the largest"
+          + " table drops its least recently used records instead.",
       "Raise the limit, or find out what creates so many records."),
   STATE_TOO_LARGE(
       Severity.DEGRADED,

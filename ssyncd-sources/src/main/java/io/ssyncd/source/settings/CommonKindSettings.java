@@ -31,10 +31,14 @@ public final class CommonKindSettings {
   /** Adds the other common settings. The strings are nouns for their descriptions. */
   public static void endGroup(
       SettingGroup group, Kind kind, String store, String records, String target) {
+    String excess =
+        kind == Kind.HAPROXY
+            ? "At the limit, the largest table drops its least recently used entries. A heap of"
+                + " less than 560 MiB lowers the default."
+            : "Further " + records + " are not replicated.";
     group.add(
         MAX_ENTRIES,
-        "Sets the maximum number of %s %s in the cluster. Further %s are not replicated."
-            .formatted(store, records, records));
+        "Sets the maximum number of %s %s in the cluster. %s".formatted(store, records, excess));
     group.add(
         STANDBY_SYNC,
         "Chooses when a follower writes replicated %s to its %s:".formatted(records, target)
