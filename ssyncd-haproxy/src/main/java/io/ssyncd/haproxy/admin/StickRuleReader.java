@@ -22,6 +22,7 @@ public final class StickRuleReader {
   private static final int MAX_BYTES = 32 << 20;
 
   private static final int MAX_WORD_LENGTH = 1024;
+  private static final String BLANKS = " \t\f\013";
   private static final String DEFAULT_MODE = "tcp";
   private static final String FILES_VARIABLE = "HAPROXY_CFGFILES";
 
@@ -63,13 +64,25 @@ public final class StickRuleReader {
     return file.contents();
   }
 
+  /** Throws if the text evidently belongs to another HAProxy. */
+  public static void requirePeer(String text) throws UnknownException {
+    if (text.lines()
+        .map(StickRuleReader::split)
+        .filter(words -> words.size() > 1 && words.get(1).equals("ssyncd"))
+        .noneMatch(words -> words.get(0).equals("peer") || words.get(0).equals("server"))) {
+      throw new UnknownException(
+          "the files that HAProxy names lack the peer ssyncd on this host, as is usual if HAProxy"
+              + " runs in a container");
+    }
+  }
+
   public static StickRules parse(String text) throws UnknownException {
+    requirePeer(text);
     SortedMap<String, List<Rule>> byBackend = new TreeMap<>();
     Map<String, String> modes = new HashMap<>();
     String section = "";
     String defaults = "";
     String backend = "";
-    boolean hasPeer = false;
     int conditionalDepth = 0;
     for (String line : (Iterable<String>) text.lines()::iterator) {
       List<String> words = split(line);
@@ -77,7 +90,6 @@ public final class StickRuleReader {
       switch (words.isEmpty() ? "" : words.get(0)) {
         case ".if" -> conditionalDepth++;
         case ".endif" -> conditionalDepth--;
-        case "peer", "server" -> hasPeer |= argument.equals("ssyncd");
         case "mode" -> modes.put(section, argument);
         case "defaults" -> {
           section = "defaults " + (argument.equals("from") ? "" : argument);
@@ -101,11 +113,6 @@ public final class StickRuleReader {
         }
         default -> {}
       }
-    }
-    if (!hasPeer) {
-      throw new UnknownException(
-          "the files that HAProxy names lack the peer ssyncd on this host, as is usual if HAProxy"
-              + " runs in a container");
     }
     byBackend.forEach(
         (name, rules) ->
@@ -203,7 +210,7 @@ public final class StickRuleReader {
     char quote = 0;
     for (int i = 0; i <= line.length(); i++) {
       char c = i < line.length() ? line.charAt(i) : '\n';
-      if (c == '\n' || (quote == 0 && (c == '#' || c == ' ' || c == '\t'))) {
+      if (c == '\n' || (quote == 0 && (c == '#' || BLANKS.indexOf(c) >= 0))) {
         if (!word.isEmpty()) {
           words.add(word.substring(0, Math.min(word.length(), MAX_WORD_LENGTH)));
           word.setLength(0);

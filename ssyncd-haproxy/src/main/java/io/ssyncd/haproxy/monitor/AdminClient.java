@@ -1,12 +1,15 @@
 package io.ssyncd.haproxy.monitor;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.admin.Backends;
 import io.ssyncd.haproxy.admin.HaproxyRelease;
 import io.ssyncd.haproxy.admin.ListenerReader;
+import io.ssyncd.haproxy.admin.ProxySection;
 import io.ssyncd.haproxy.admin.Server;
 import io.ssyncd.haproxy.admin.StickRuleReader;
 import io.ssyncd.haproxy.admin.StickRules;
 import io.ssyncd.haproxy.link.LocalTables;
+import io.ssyncd.haproxy.override.OverrideConfig;
 import io.ssyncd.haproxy.override.OverrideEndpoint;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
@@ -51,6 +54,9 @@ public final class AdminClient {
   /** A reload can make single attempts fail. */
   private static final Duration GRACE = Duration.ofSeconds(2);
 
+  /** Longer than the poll of the servers, because a backend has over a hundred columns. */
+  private static final Duration BACKEND_INTERVAL = Duration.ofSeconds(2);
+
   private static final Pattern TABLE =
       Pattern.compile("(?m)^# table: (\\S+), type: \\S+, size: ?(\\d{1,10}), used: ?(\\d{1,10})");
   private static final List<String> POLL = List.of("show table", "show servers state");
@@ -77,6 +83,9 @@ public final class AdminClient {
       ClientPorts.unknown("haproxy.cfg has not been read yet");
   private volatile Set<InetAddress> hostAddresses = Set.of();
   private volatile List<String> unsharedTables = List.of();
+  private volatile List<String> disabledTables = List.of();
+  private volatile List<ProxySection> sections = List.of();
+  private volatile @Nullable Backends backends;
   private volatile @Nullable HaproxyRelease haproxyRelease;
   private volatile @Nullable StickRules rules;
   private volatile Map<String, Integer> byteRateFactors = Map.of();
@@ -97,6 +106,8 @@ public final class AdminClient {
   private @Nullable LocalTables released;
   private boolean rulesAreDue;
   private @Nullable Instant rulesProcessStart;
+  private @Nullable Set<String> firstBackends;
+  private long backendsReadNanos;
 
   AdminClient(MemberRuntime runtime, HaproxyConfig config) {
     this.runtime = runtime;
@@ -119,6 +130,32 @@ public final class AdminClient {
   /** Returns the stick tables that do not use ssyncd's {@code peers} section. */
   List<String> unsharedTables() {
     return unsharedTables;
+  }
+
+  /** Returns those {@link #unsharedTables} whose proxies are {@code disabled}. */
+  List<String> disabledTables() {
+    return disabledTables;
+  }
+
+  /** Returns the proxies that the running HAProxy has loaded, or none if they are unknown. */
+  List<ProxySection> sections() {
+    return sections;
+  }
+
+  /** Returns null if the backends are unknown, or if HAProxy has no commands that change them. */
+  @Nullable Backends backends() {
+    return servers == null ? null : backends;
+  }
+
+  /** Returns the settings of the run-time changes that this member restores. */
+  List<OverrideConfig> overrides() {
+    PeerEndpoints node = peers;
+    return node == null
+        ? List.of()
+        : node.localEndpoints().stream()
+            .filter(OverrideEndpoint.class::isInstance)
+            .map(endpoint -> ((OverrideEndpoint) endpoint).config())
+            .toList();
   }
 
   /** Returns the running HAProxy's release, or null if it is unknown. */
@@ -197,6 +234,7 @@ public final class AdminClient {
               }
               if (inspected != tables
                   || rulesAreDue
+                  || areBackendsDue()
                   || (tables.isWritten() && released != tables)) {
                 try (AdminSocket session = AdminSocket.open(runtime, connector, socket)) {
                   completeInspection(session, tables);
@@ -217,6 +255,27 @@ public final class AdminClient {
       haproxyRelease = socket.release();
       readHostAddresses();
       readRules(socket);
+    }
+    if (areBackendsDue()) {
+      readBackends(socket);
+    }
+  }
+
+  private boolean areBackendsDue() {
+    HaproxyRelease release = haproxyRelease;
+    return release != null
+        && release.isAtLeast(Backends.SINCE)
+        && (firstBackends == null
+            || runtime.nanoTime() - backendsReadNanos >= BACKEND_INTERVAL.toNanos());
+  }
+
+  private void readBackends(AdminSocket socket) throws IOException, InterruptedException {
+    // During a reload, this socket can lead to a process with other sections.
+    if (socket.process().started().equals(rulesProcessStart)) {
+      Map<String, Boolean> running = Backends.list(socket);
+      firstBackends = firstBackends == null ? running.keySet() : firstBackends;
+      backends = Backends.of(running, sections, firstBackends);
+      backendsReadNanos = runtime.nanoTime();
     }
   }
 
@@ -240,6 +299,10 @@ public final class AdminClient {
         hasPlainPeers,
         hostAddresses,
         unsharedTables,
+        disabledTables,
+        sections,
+        backends,
+        overrides(),
         haproxyRelease,
         rules,
         byteRateFactors,
@@ -264,12 +327,19 @@ public final class AdminClient {
     Instant started = socket.process().started();
     if (!started.equals(rulesProcessStart)) {
       byteRateFactors = Map.of();
+      sections = List.of();
+      backends = null;
+      firstBackends = null;
       try {
         String text = StickRuleReader.load(socket, started);
+        StickRuleReader.requirePeer(text);
+        String environment =
+            text.contains("$") || text.contains("defined(") ? socket.run("show env") : "";
+        sections = ProxySection.parseAll(text, environment, haproxyRelease);
         byteRateFactors = StickRuleReader.parseByteRateFactors(text);
         nopurgeTables = StickRuleReader.parseNopurgeTables(text);
         rules = StickRuleReader.parse(text);
-        clientPorts = ListenerReader.parse(text, text.contains("$") ? socket.run("show env") : "");
+        clientPorts = ListenerReader.parse(text, environment);
         whyRulesAreUnknown = null;
       } catch (StickRuleReader.UnknownException e) {
         rules = null;
@@ -313,6 +383,12 @@ public final class AdminClient {
     AdminSocket.PeersSection section = socket.findConnectedSection();
     sectionName = section.name();
     update(tables, socket.runAll(POLL));
+    Set<String> enabled = unsharedTables.isEmpty() ? Set.of() : Backends.listEnabledProxies(socket);
+    // Only the table of a peers section has a slash in its name.
+    disabledTables =
+        unsharedTables.stream()
+            .filter(table -> !table.contains("/") && !enabled.contains(table))
+            .toList();
     hasPlainPeers = section.remotePeers() > 1;
     transferComplete = section.transferComplete();
     inspected = tables;

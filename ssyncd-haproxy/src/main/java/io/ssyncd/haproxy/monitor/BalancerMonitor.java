@@ -52,6 +52,8 @@ public final class BalancerMonitor {
   private final HaproxyConfig config;
   private final HaproxyLink link;
   private final ServerComparison comparison;
+  private final BackendComparison backendComparison;
+  private final HoldCheck holdCheck;
   private final LocalServicesFile localServices;
   private final TableCapacities capacities = new TableCapacities();
   private long lastPollNanos;
@@ -95,6 +97,8 @@ public final class BalancerMonitor {
     this.comparison =
         new ServerComparison(
             config.perHostAddresses(), config.ignoreHealth(), localServices.load());
+    this.backendComparison = new BackendComparison(config.ignoreHealth());
+    this.holdCheck = new HoldCheck(config);
   }
 
   /** Returns the ID to write with an entry's server, or 0. */
@@ -161,7 +165,8 @@ public final class BalancerMonitor {
             updateLookup(others, keys),
             rules == null ? null : rules.forTables(sizes::containsKey),
             config.activeActive(),
-            comparison.establishedServices()));
+            comparison.establishedServices(),
+            admin.backends()));
   }
 
   public TableCapacity capacity(Scope table) {
@@ -210,6 +215,7 @@ public final class BalancerMonitor {
     boolean stable =
         !rulesDiffer
             && !comparison.hasDifferences()
+            && !backendComparison.hasDifferences()
             && writtenWithoutId.isEmpty()
             && !config.sumsAnyTable();
     comparedInputs = stable ? inputs : List.of();
@@ -243,7 +249,8 @@ public final class BalancerMonitor {
 
   private Findings compare(LocalTables tables, TableView state, OtherBalancers others) {
     Findings found = new Findings();
-    StickTableCheck.run(config, tables, admin.unsharedTables(), state, others, found);
+    StickTableCheck.run(
+        config, tables, admin.unsharedTables(), admin.disabledTables(), state, others, found);
 
     List<Server> servers = admin.servers();
     Map<String, Set<String>> keys = servers == null ? Map.of() : findServerKeys(state);
@@ -259,7 +266,9 @@ public final class BalancerMonitor {
     localServices.store(comparison.establishedServices());
     if (servers != null) {
       rewriteIfIdsAreKnownNow(tables, keys);
+      holdCheck.run(admin.sections(), tables.sharedNames(), servers, admin.overrides(), found);
     }
+    backendComparison.compare(admin.backends(), servers, others, runtime.nanoTime(), found);
     compareRules(others, found);
     compareModes(others, found);
     checkRelease(found);

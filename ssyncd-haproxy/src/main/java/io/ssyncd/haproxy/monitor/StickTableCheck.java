@@ -26,11 +26,13 @@ final class StickTableCheck {
 
   /**
    * @param unshared HAProxy's other stick tables, as far as the admin socket shows them
+   * @param disabled those of them that HAProxy cannot share, because their proxy is disabled
    */
   static void run(
       HaproxyConfig config,
       LocalTables tables,
       List<String> unshared,
+      List<String> disabled,
       TableView state,
       OtherBalancers others,
       Findings to) {
@@ -54,7 +56,7 @@ final class StickTableCheck {
     if (!missing.isEmpty() || shared.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_TABLE_MISSING,
-          describeMissing(config, missing, shared),
+          describeMissing(config, missing, shared, disabled),
           required.isEmpty()
               ? Readiness.READY
               : Readiness.notReady(
@@ -67,7 +69,10 @@ final class StickTableCheck {
               .formatted(Findings.list(removed)),
           Readiness.READY);
     }
-    List<String> local = unshared.stream().filter(name -> !missing.contains(name)).toList();
+    List<String> local =
+        unshared.stream()
+            .filter(name -> !missing.contains(name) && !disabled.contains(name))
+            .toList();
     if (!local.isEmpty()) {
       to.add(
           HaproxyWarning.HAPROXY_TABLE_LOCAL,
@@ -108,12 +113,21 @@ final class StickTableCheck {
   }
 
   private static String describeMissing(
-      HaproxyConfig config, SortedSet<String> missing, SortedSet<String> shared) {
+      HaproxyConfig config,
+      SortedSet<String> missing,
+      SortedSet<String> shared,
+      List<String> disabled) {
     String patterns = config.tables().toString();
+    List<String> stopped = disabled.stream().filter(missing::contains).toList();
     return (missing.isEmpty()
             ? ""
             : "These stick tables are not replicated on this host: "
                 + Findings.list(missing)
+                + ". ")
+        + (stopped.isEmpty()
+            ? ""
+            : "These sections have the line \"disabled\" in haproxy.cfg: "
+                + Findings.list(stopped)
                 + ". ")
         + (shared.isEmpty()
             ? "HAProxy shares no table with ssyncd. If it has none, add \"table unused type ip size"

@@ -123,7 +123,7 @@ class HoldCoverageTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {" ", "\t", " \t "})
+  @ValueSource(strings = {" ", "\t", " \f\013 "})
   void readsWindowsLineEndingsAndOddBlanks(String blank) {
     String held = expand("WWW; HOLD").replace(" ", blank).replace("\n", blank + "\r\n");
     String late = expand("WWW; BAN; HOLD").replace(" ", blank).replace("\n", "\r\n");
