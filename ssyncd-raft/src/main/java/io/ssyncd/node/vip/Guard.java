@@ -50,6 +50,7 @@ final class Guard {
   private final KeepalivedFiles files;
   private final HeartbeatFile heartbeat;
   private volatile boolean running;
+  private volatile boolean hasRun;
   private volatile List<String> state = List.of();
 
   Guard(
@@ -73,6 +74,12 @@ final class Guard {
   void poll() {
     state = readCurrentState();
     running = !state.isEmpty() && isVip(state.get(1));
+    hasRun |= running;
+  }
+
+  /** Returns whether the guard has run in this daemon's lifetime, but no longer does. */
+  boolean hasStopped() {
+    return hasRun && state.isEmpty();
   }
 
   /** Returns whether the VIP has stopped serving, although this host would probably serve. */

@@ -69,18 +69,24 @@ public final class TrackFileUpdater {
     }
     boolean strict = config.promotion().gate() == NodeConfig.Gate.STRICT;
     IntSupplier afterExit =
-        () ->
-            maintenanceMode.isEnabled()
-                ? TrackFile.FORCE_FAULT
-                : isGuarded()
-                    ? TrackFile.valueForGuard(value.get(), holdsVip.get())
-                    : strict ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
+        () -> maintenanceMode.isEnabled() ? TrackFile.FORCE_FAULT : valueAfterExit(strict);
     this.file =
         config
             .promotion()
             .trackFile()
             .map(path -> new TrackFile(runtime, files, path, () -> translate(afterExit.getAsInt())))
             .orElse(null);
+  }
+
+  private int valueAfterExit(boolean strict) {
+    if (isGuarded()) {
+      return TrackFile.valueForGuard(value.get(), holdsVip.get());
+    }
+    if (guard != null && guard.hasStopped()) {
+      // No program would end FAULT.
+      return TrackFile.valueForGuard(TrackFile.NOT_READY, holdsVip.get());
+    }
+    return strict ? TrackFile.FORCE_FAULT : TrackFile.NOT_READY;
   }
 
   /**

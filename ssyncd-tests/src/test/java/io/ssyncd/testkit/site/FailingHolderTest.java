@@ -135,6 +135,23 @@ class FailingHolderTest {
   }
 
   @Test
+  void standbyWhoseGuardNoLongerStartsTakesOver() throws Exception {
+    for (Machine standby : standbys) {
+      standby.shell("sed -i '1a [ $1 != guard ] || exec sleep 60' /etc/keepalived/ssyncd-alive");
+    }
+    for (Machine standby : standbys) {
+      Site.await(
+          "the daemon has noticed",
+          () -> Files.readString(standby.path("/run/ssyncd/ready.stopped")).startsWith("-37"));
+    }
+    killDaemons();
+
+    site.apply(Event.HOLDER_HOST_CRASHES);
+
+    awaitFailover(7_000);
+  }
+
+  @Test
   void standbyThatServesTheGuardsUrlItselfTakesOver() throws Exception {
     for (Machine standby : standbys) {
       standby.shell(
