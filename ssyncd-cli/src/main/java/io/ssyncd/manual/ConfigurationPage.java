@@ -27,6 +27,11 @@ public final class ConfigurationPage {
               + " `ssyncdctl reload` applies changes to the running daemon, and lists the changed"
               + " keys that need a restart. Adding or removing a file set needs a restart, and so"
               + " does any change to a shared directory.",
+          "`include \"FILE\"` reads a local file, relative to the including one. A file and its"
+              + " includes together may have 1 MiB, 50,000 words, punctuation marks and lines,"
+              + " 1,000 includes and 1,000 substitutions, and may nest 50 levels deep. These limits"
+              + " and one on the growth through substitutions protect the running daemon at a"
+              + " reload.",
           "In key names, a word in capitals stands for a name that you choose. Write durations like"
               + " `500 ms`, `10 s`, `5 minutes` or `1 h`, and sizes like `160 MiB`. A duration"
               + " without a unit is in milliseconds. A value with a colon needs straight double"

@@ -2,17 +2,10 @@ package io.ssyncd.daemon.settings;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
-import com.typesafe.config.ConfigFactory;
-import com.typesafe.config.ConfigIncludeContext;
-import com.typesafe.config.ConfigIncluder;
 import com.typesafe.config.ConfigObject;
-import com.typesafe.config.ConfigParseOptions;
-import com.typesafe.config.ConfigSyntax;
 import com.typesafe.config.ConfigUtil;
 import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
-import java.nio.charset.Charset;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -22,7 +15,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import org.jspecify.annotations.Nullable;
 
 /** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
 public final class ConfigFileParser {
@@ -36,7 +28,7 @@ public final class ConfigFileParser {
   private ConfigFileParser() {}
 
   /**
-   * Parses a file in UTF-8 or UTF-16, with LF, CRLF or CR line endings.
+   * Parses a file and its includes, within the limits of {@link ConfigLoader}.
    *
    * @throws SettingsException if the file cannot be read or parsed
    */
@@ -45,21 +37,7 @@ public final class ConfigFileParser {
       if (Files.isDirectory(file)) {
         throw new SettingsException(List.of(file + ": is a directory, not a configuration file"));
       }
-      if (Files.size(file) > SettingsFile.MAX_BYTES) {
-        throw new SettingsException(
-            List.of(file + ": the file exceeds the limit of " + SettingsFile.MAX_BYTES + " bytes"));
-      }
-      String text = decodeIfUtf16OrCrDelimited(Files.readAllBytes(file));
-      ConfigParseOptions options = ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF);
-      return text == null
-          ? ConfigFactory.parseFile(
-              file.toFile(),
-              options.setAllowMissing(false).setIncluder(new StrictConfigIncluder(null)))
-          : ConfigFactory.parseString(
-              text,
-              options
-                  .setOriginDescription(file.toString())
-                  .setIncluder(new RelativeIncludeResolver(file)));
+      return ConfigLoader.load(file);
     } catch (InvalidPathException e) {
       throw invalidPath(file, e);
     } catch (NoSuchFileException e) {
@@ -77,9 +55,7 @@ public final class ConfigFileParser {
 
   static Config parse(String text, String origin) throws SettingsException {
     try {
-      return ConfigFactory.parseString(
-          text,
-          ConfigParseOptions.defaults().setSyntax(ConfigSyntax.CONF).setOriginDescription(origin));
+      return ConfigLoader.load(text, Path.of(origin));
     } catch (ConfigException e) {
       throw toSettingsException(Path.of(origin), e);
     }
@@ -89,13 +65,16 @@ public final class ConfigFileParser {
   public static Config resolveSubstitutions(Config unresolvedConfig, Path file)
       throws SettingsException {
     Config config;
+    SortedSet<String> encodingErrors = new TreeSet<>();
     try {
       config = unresolvedConfig.resolve();
+      findUnusableCharacters(config.root(), "", encodingErrors);
     } catch (ConfigException e) {
       throw toSettingsException(file, e);
+    } catch (StackOverflowError e) {
+      throw new SettingsException(
+          List.of(file + ": a chain of substitutions is too long; use the first value directly"));
     }
-    SortedSet<String> encodingErrors = new TreeSet<>();
-    findUnusableCharacters(config.root(), "", encodingErrors);
     if (!encodingErrors.isEmpty()) {
       throw new SettingsException(List.copyOf(encodingErrors));
     }
@@ -153,47 +132,5 @@ public final class ConfigFileParser {
             "expecting a close parentheses ')' here, not: end of file",
             "the file ends before a closing } or )")
         .replaceAll("java\\.[a-z.]+\\.\\w+Exception: ", "");
-  }
-
-  /**
-   * Decodes configuration files that Typesafe Config cannot read directly. Returns the text with LF
-   * line endings if the file uses UTF-16 or CR line endings. Returns null for any other file.
-   */
-  private static @Nullable String decodeIfUtf16OrCrDelimited(byte[] file) {
-    Charset utf16 = detectUtf16(file);
-    String text = new String(file, utf16 == null ? StandardCharsets.UTF_8 : utf16);
-    boolean crLineEndings = text.indexOf('\n') < 0 && text.indexOf('\r') >= 0;
-    return utf16 == null && !crLineEndings ? null : text.replace("\r\n", "\n").replace('\r', '\n');
-  }
-
-  /**
-   * Detects UTF-16 from the byte-order mark, or else from a leading ASCII character. Returns null
-   * if the file is not UTF-16.
-   */
-  private static @Nullable Charset detectUtf16(byte[] file) {
-    if (file.length < 2) {
-      return null;
-    }
-    int first = (file[0] & 0xff) << 8 | file[1] & 0xff;
-    if (first == 0xfffe || first != 0 && (first & 0xff) == 0) {
-      return StandardCharsets.UTF_16LE;
-    }
-    return first == 0xfeff || first != 0 && first < 0x80 ? StandardCharsets.UTF_16BE : null;
-  }
-
-  /**
-   * Resolves includes relative to the configuration file. Typesafe Config cannot do so when it
-   * parses a decoded string.
-   */
-  private record RelativeIncludeResolver(Path file) implements ConfigIncluder {
-    @Override
-    public ConfigIncluder withFallback(ConfigIncluder fallback) {
-      return this;
-    }
-
-    @Override
-    public ConfigObject include(ConfigIncludeContext context, String what) {
-      return ConfigFactory.parseFileAnySyntax(file.resolveSibling(what).toFile()).root();
-    }
   }
 }
