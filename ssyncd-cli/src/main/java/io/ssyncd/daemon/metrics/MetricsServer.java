@@ -1,24 +1,23 @@
 package io.ssyncd.daemon.metrics;
 
-import io.prometheus.metrics.exporter.httpserver.HTTPServer;
+import com.sun.net.httpserver.HttpHandler;
+import io.prometheus.metrics.config.PrometheusProperties;
+import io.prometheus.metrics.exporter.httpserver.HealthyHandler;
 import io.prometheus.metrics.exporter.httpserver.HttpErrorHandlingPolicy;
+import io.prometheus.metrics.exporter.httpserver.MetricsHandler;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.prometheus.metrics.model.registry.PrometheusRegistry;
 import io.ssyncd.daemon.page.LiveEndpoint;
 import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.log.LogFigures;
-import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.node.NodeStatus;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.time.Duration;
 import java.util.Map;
-import java.util.concurrent.ArrayBlockingQueue;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,9 +35,8 @@ public final class MetricsServer implements AutoCloseable {
    */
   private static final int THREADS = StatusPage.MAX_CONCURRENT_REQUESTS + 2;
 
-  private static final int MAX_QUEUED_REQUESTS = 100;
-
-  private final HTTPServer server;
+  private final RepeatedFailure abandonedScrapes = new RepeatedFailure();
+  private final HttpListener server;
   private final StatusPage page;
 
   /**
@@ -72,52 +70,39 @@ public final class MetricsServer implements AutoCloseable {
     for (MultiCollector each : extraCollectors) {
       registry.register(each);
     }
+    HttpHandler metrics =
+        new MetricsHandler(
+            PrometheusProperties.get(),
+            registry,
+            HttpErrorHandlingPolicy.builder().errorReporter(this::logFailure).build());
+    HttpHandler otherPaths =
+        new ReadyEndpoint(balancer, () -> status.get().quorum(), new LiveEndpoint(stalled, page));
     this.server =
-        HTTPServer.builder()
-            .inetAddress(listen.getAddress())
-            .port(listen.getPort())
-            .registry(registry)
-            .defaultHandler(
-                new ReadyEndpoint(
-                    balancer, () -> status.get().quorum(), new LiveEndpoint(stalled, page)))
-            .errorHandlingPolicy(
-                HttpErrorHandlingPolicy.builder().errorReporter(MetricsServer::logFailure).build())
-            .executorService(createExecutor())
-            .buildAndStart();
+        new HttpListener(
+            listen,
+            THREADS,
+            Map.of("/metrics", metrics, "/-/healthy", new HealthyHandler(), "/", otherPaths));
     this.page = page;
     page.startRecordingChartSamples();
   }
 
-  private static void logFailure(Exception e) {
-    if (e instanceof IOException) {
+  private void logFailure(Exception e) {
+    if (!(e instanceof IOException)) {
+      log.error("The metrics could not be collected.", e);
+    } else if (abandonedScrapes.toSay(System.nanoTime()) > 0) {
       log.warn(
           "The metrics could not be sent, probably because the scrape timed out: {}",
           e.getMessage());
-    } else {
-      log.error("The metrics could not be collected.", e);
     }
   }
 
-  private static ExecutorService createExecutor() {
-    ThreadPoolExecutor threads =
-        new ThreadPoolExecutor(
-            THREADS,
-            THREADS,
-            1,
-            TimeUnit.MINUTES,
-            new ArrayBlockingQueue<>(MAX_QUEUED_REQUESTS),
-            Threads.daemonFactory("metrics"));
-    threads.allowCoreThreadTimeOut(true);
-    return threads;
-  }
-
   public int port() {
-    return server.getPort();
+    return server.port();
   }
 
   @Override
   public void close() {
-    server.stop();
+    server.close();
     page.close();
   }
 }
