@@ -3,6 +3,7 @@ package io.ssyncd.daemon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.testkit.ExternalCommand;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.nio.file.Path;
@@ -28,6 +29,26 @@ class TlsCommandTest {
 
     assertThat(run(dir, "member", "lb3", "--dir=" + dir))
         .satisfiesExactly(step -> assertStep(step, "lb3 (1 of 1)", "ca.crt", "lb1.crt", "lb2.crt"));
+  }
+
+  @Test
+  void needsNoTemporaryDirectory(@TempDir Path dir) {
+    Path output = dir.resolve("tls");
+    ExternalCommand.run(
+            List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-Djava.io.tmpdir=" + dir.resolve("missing"),
+                "-cp",
+                System.getProperty("java.class.path"),
+                Main.class.getName(),
+                "tls",
+                "init",
+                "--cluster=prod",
+                "--member=lb1",
+                "--dir=" + output))
+        .assertSuccess();
+
+    assertThat(output.toFile().list()).containsOnly("ca.crt", "ca.key", "lb1.crt", "lb1.key");
   }
 
   private static void assertStep(Progress step, String text, String... certificates) {

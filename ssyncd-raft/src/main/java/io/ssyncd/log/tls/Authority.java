@@ -63,6 +63,7 @@ public final class Authority {
     requireFilesDoNotExist(directory.resolve(CERTIFICATE), directory.resolve(KEY));
     CertificateAndKey generated =
         generateCertificateAndKey(
+            directory,
             ALIAS,
             null,
             "-alias",
@@ -154,6 +155,7 @@ public final class Authority {
     }
     CertificateAndKey generated =
         generateCertificateAndKey(
+            directory,
             MEMBER,
             this,
             "-alias",
@@ -181,12 +183,21 @@ public final class Authority {
 
   /**
    * Runs keytool to generate a key and certificate in a temporary key store, which is deleted
-   * afterwards.
+   * afterwards. The store is in the output directory, because that must be writable and fit for
+   * private keys anyway.
    */
   private static CertificateAndKey generateCertificateAndKey(
-      String alias, @org.jspecify.annotations.Nullable Authority signer, String... keytoolArguments)
+      Path output,
+      String alias,
+      @org.jspecify.annotations.Nullable Authority signer,
+      String... keytoolArguments)
       throws IOException {
-    Path directory = Files.createTempDirectory("ssyncd-tls");
+    if (!Files.isDirectory(output)) {
+      Files.createDirectories(
+          output,
+          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+    }
+    Path directory = Files.createTempDirectory(output, ".keytool");
     Path file = directory.resolve("store.p12");
     byte[] random = new byte[24];
     new SecureRandom().nextBytes(random);
@@ -224,11 +235,6 @@ public final class Authority {
   private static void writeCertificateAndKeyFiles(
       Path directory, String certificateFileName, String keyFileName, CertificateAndKey generated)
       throws IOException {
-    if (!Files.isDirectory(directory)) {
-      Files.createDirectories(
-          directory,
-          PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
-    }
     createFileWithPermissions(
         directory.resolve(keyFileName),
         PRIVATE_MODE,
