@@ -11,7 +11,8 @@ services:
     stop_grace_period: 10s
     volumes:
       # Mount the directory. A mount of a single file keeps the old contents after an editor replaces the file.
-      - ./haproxy:/etc/haproxy:ro
+      # With SELinux, z labels the directory for all containers, and Z for only one. Other hosts ignore both.
+      - ./haproxy:/etc/haproxy:ro,z
       - sockets:/run/haproxy
 
   ssyncd:
@@ -31,9 +32,9 @@ services:
       - "127.0.0.1:7780:7780"
     volumes:
       # The daemon reads the stick rules and the maps from the paths that HAProxy reports.
-      - ./haproxy:/etc/haproxy:ro
+      - ./haproxy:/etc/haproxy:ro,z
       - sockets:/run/haproxy:ro
-      - ./ssyncd:/etc/ssyncd:ro
+      - ./ssyncd:/etc/ssyncd:ro,Z
       - data:/var/lib/ssyncd
 
 networks:
