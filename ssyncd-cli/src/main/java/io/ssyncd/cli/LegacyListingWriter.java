@@ -102,7 +102,8 @@ public final class LegacyListingWriter {
     String recordKey = item.hasKey() ? formatKeyOrAlias(item) : item.backendOrClientAddress();
     String text = item.formattedValue();
     String to = text.startsWith("->") ? " " : ": ";
-    writeLatin1(" " + recordKey + to + TerminalEscaper.escapeByteString(text) + "\n");
+    String member = item.countingMember().isEmpty() ? "" : " on " + item.countingMember();
+    writeLatin1(" " + recordKey + to + TerminalEscaper.escapeByteString(text + member) + "\n");
   }
 
   /** Writes one xt_recent entry of {@code show recent}. Entries must arrive grouped by table. */

@@ -34,6 +34,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for the local HAProxy, and defines how stick-table entries are displayed. */
@@ -90,6 +91,14 @@ public final class HaproxyEndpoints implements EndpointFactory {
   @Override
   public Endpoint open(Feed feed) {
     return new HaproxyEndpoint(runtime, config, new LocalServicesFile(dataDirectory));
+  }
+
+  /**
+   * @param endpoint the open endpoint of this kind, if any
+   * @param withRecords the tables that have replicated records
+   */
+  public StickTableNames tableNames(@Nullable Endpoint endpoint, Set<String> withRecords) {
+    return new StickTableNames(runtime, config, endpoint, withRecords);
   }
 
   @Override

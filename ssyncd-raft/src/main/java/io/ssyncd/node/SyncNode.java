@@ -387,9 +387,11 @@ public final class SyncNode implements AutoCloseable {
     started().commands().commitLocalOverrides();
   }
 
-  /** Returns this member's endpoint for a kind of overrides, if it is open. Do not close it. */
-  public Optional<Endpoint> overrideEndpoint(Kind kind) {
-    return started().commands().overrideEndpoint(kind);
+  /**
+   * Returns this member's endpoint for stick tables or overrides, if it is open. Do not close it.
+   */
+  public Optional<Endpoint> endpointOf(Kind kind) {
+    return started().commands().endpointOf(kind);
   }
 
   /**

@@ -39,6 +39,11 @@ public class RecordView implements FarmOrTable {
     this.json = json;
   }
 
+  /** Returns the balancer that has counted a summed table's entry, or "" for any other record. */
+  public String countingMember() {
+    return json.path("member").asText();
+  }
+
   JsonNode json() {
     return json;
   }

@@ -25,8 +25,8 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl count haproxy        count the entries of each stick table",
       "  ssyncdctl count haproxy shop   count the entries of stick table shop",
       "",
-      "Exit codes: 0 success, even if there are no records; 75 this member was",
-      "removed."
+      "Exit codes: 0 success, even if there are no records; 65 no such stick table;",
+      "75 this member was removed."
     })
 public final class CountCommand extends BaseCommand {
 

@@ -37,9 +37,9 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl find 10.0.0.7                find a client by its address",
       "  ssyncdctl find --kind haproxy abc123   find a session by its cookie",
       "",
-      "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read, or this",
-      "member was removed; 77 not found, but secret session keys were not searched",
-      "because you lack permission."
+      "Exit codes: 0 found; 1 not found; 65 no such stick table; 75 the Raft log",
+      "cannot be read, or this member was removed; 77 not found, but secret session",
+      "keys were not searched because you lack permission."
     })
 public final class FindCommand extends BaseCommand {
   @Mixin private RecordFilterOptions filterOptions = new RecordFilterOptions();

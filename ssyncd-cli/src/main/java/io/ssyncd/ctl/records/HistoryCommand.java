@@ -37,9 +37,9 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl history 10.0.0.7",
       "  ssyncdctl history --limit 5 --scope shop abc123",
       "",
-      "Exit codes: 0 found; 1 not found; 75 the Raft log cannot be read, or this",
-      "member was removed; 77 not found, but secret session keys were not searched",
-      "because you lack permission."
+      "Exit codes: 0 found; 1 not found; 65 no such stick table; 75 the Raft log",
+      "cannot be read, or this member was removed; 77 not found, but secret session",
+      "keys were not searched because you lack permission."
     })
 public final class HistoryCommand extends BaseCommand {
   @Mixin private RecordFilterOptions recordFilter = new RecordFilterOptions();

@@ -50,10 +50,10 @@ import picocli.CommandLine.Option;
       "  ssyncdctl purge --older-than 30d --scope shop   erase old entries of a table",
       "",
       "Exit codes: 0 no member's files contain the records; 1 no session has that",
-      "hidden-... name; 65 ssyncd cannot delete the records from a local table; 75",
-      "there is no quorum, or some members have not finished, so purge again when all",
-      "members are up; 77 nothing matched, but only root and the group in",
-      "control.secrets may search secret keys."
+      "hidden-... name; 65 no such stick table, or ssyncd cannot delete the records",
+      "from a local table; 75 there is no quorum, or some members have not finished,",
+      "so purge again when all members are up; 77 nothing matched, but only root and",
+      "the group in control.secrets may search secret keys."
     })
 public final class PurgeCommand extends BaseCommand {
 

@@ -31,6 +31,9 @@ import picocli.CommandLine.Parameters;
       "BASIC keys, and the keys of services that this host's pound.cfg lacks. Control",
       "characters are printed as \\xNN, and -o json gives the exact bytes.",
       "",
+      "A stick table of a peers section is /NAME or SECTION/NAME. If you name a summed",
+      "table, each balancer's own counters are listed.",
+      "",
       "Listeners and services are numbered from 0, as in this host's Pound. Services",
       "that this Pound lacks are listed last. -o json adds ports and service names.",
       "",
@@ -40,8 +43,8 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl show nft inet shop clients   list the elements of one map",
       "  ssyncdctl show mode                    print master or backup",
       "",
-      "Exit codes: 0 success, even if there are no records; 75 this member was",
-      "removed; 77 no permission to use --reveal."
+      "Exit codes: 0 success, even if there are no records; 65 no such stick table;",
+      "75 this member was removed; 77 no permission to use --reveal."
     })
 public final class ShowCommand extends BaseCommand {
 

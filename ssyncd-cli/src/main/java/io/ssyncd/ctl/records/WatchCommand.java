@@ -34,9 +34,9 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl watch 10.0.0.7                      watch one client",
       "  ssyncdctl watch --op delete --op clear        watch removals only",
       "",
-      "Exit codes: 0 the limit set with --count was reached; 69 the daemon has",
-      "stopped; 75 the output fell behind, or the daemon closed the connection to",
-      "admit a newer client."
+      "Exit codes: 0 the limit set with --count was reached; 65 no such stick table;",
+      "69 the daemon has stopped; 75 the output fell behind, or the daemon closed the",
+      "connection to admit a newer client."
     })
 public final class WatchCommand extends BaseCommand {
   enum ChangeType {

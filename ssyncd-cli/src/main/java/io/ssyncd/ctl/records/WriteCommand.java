@@ -34,10 +34,10 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl write all                 restore sessions, tables and maps",
       "  ssyncdctl write all --last-known    use the local replica without a quorum",
       "",
-      "Exit codes: 0 all records are in place; 65 some records were refused, failed",
-      "verification or are missing from this member; 75 the cluster or the write",
-      "target is unreachable, or this member is replicating the target Pound's",
-      "sessions to the cluster (see --force)."
+      "Exit codes: 0 all records are in place; 65 no such stick table, or some",
+      "records were refused, failed verification or are missing from this member; 75",
+      "the cluster or the write target is unreachable, or this member is replicating",
+      "the target Pound's sessions to the cluster (see --force)."
     })
 public final class WriteCommand extends BaseCommand {
 

@@ -19,6 +19,7 @@ import io.ssyncd.daemon.control.records.PurgeHandler;
 import io.ssyncd.daemon.control.records.RecordQueryHandlers;
 import io.ssyncd.daemon.control.records.ReplicationStartStopHandlers;
 import io.ssyncd.daemon.control.records.SnapshotHandlers;
+import io.ssyncd.daemon.control.records.StickTableArgument;
 import io.ssyncd.daemon.control.records.WriteHandler;
 import io.ssyncd.daemon.control.status.StatusHandlers;
 import io.ssyncd.log.LogUnavailableException;
@@ -27,6 +28,7 @@ import io.ssyncd.node.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -75,6 +77,10 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(new SnapshotHandlers(node).handlersByName());
     register(new HandoverHandlers(node, extraHandoverTime, quit).handlersByName());
     register(new FindAndHistoryHandlers(node).handlersByCommand());
+    for (String name :
+        List.of("show", "count", "watch", "clear", "purge", "write", "find", "history")) {
+      byName.computeIfPresent(name, (same, handler) -> new StickTableArgument(node, handler));
+    }
   }
 
   /**

@@ -53,7 +53,7 @@ public interface OperatorCommands {
    */
   CompletableFuture<RecordImport> beginImportIfLeader(String name);
 
-  Optional<Endpoint> overrideEndpoint(Kind kind);
+  Optional<Endpoint> endpointOf(Kind kind);
 
   void commitLocalOverrides() throws InterruptedException;
 

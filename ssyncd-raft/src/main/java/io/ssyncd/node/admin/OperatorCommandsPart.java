@@ -169,9 +169,9 @@ public final class OperatorCommandsPart implements OperatorCommands {
   }
 
   @Override
-  public Optional<Endpoint> overrideEndpoint(Kind kind) {
+  public Optional<Endpoint> endpointOf(Kind kind) {
     for (LocalFeed local : feeds.allFeeds()) {
-      if (kind.isOverride() && local.feed().kind() == kind) {
+      if (local.feed().kind() == kind) {
         return Optional.ofNullable(local.clusterAwareEndpoint());
       }
     }

@@ -52,9 +52,9 @@ class HelpExamplesTest {
               .isNotBlank();
         }
       }
-      assertThat(runOnTerminal(leader, "count haproxy typo").stdout())
-          .contains("no records of table typo");
-      assertThat(leader.runCtl("count", "haproxy", "typo").stderr())
+      assertThat(runOnTerminal(leader, "count haproxy shop").stdout())
+          .contains("no records of table shop");
+      assertThat(leader.runCtl("count", "haproxy", "shop").stderr())
           .as("the output that cron would mail")
           .isEmpty();
       assertThat(runOnTerminal(leader, "quit").stdout()).contains("has stopped");

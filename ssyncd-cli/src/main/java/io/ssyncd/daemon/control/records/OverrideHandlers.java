@@ -158,8 +158,7 @@ public final class OverrideHandlers {
    */
   private void handleWait(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException {
-    if (!(node.overrideEndpoint(BalancerSurvey.KIND).orElse(null)
-        instanceof OverrideEndpoint endpoint)) {
+    if (!(node.endpointOf(BalancerSurvey.KIND).orElse(null) instanceof OverrideEndpoint endpoint)) {
       refuseWait(reply);
       return;
     }

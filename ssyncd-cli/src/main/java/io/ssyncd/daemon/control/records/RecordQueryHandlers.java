@@ -55,14 +55,43 @@ public final class RecordQueryHandlers {
         reply.sendItem(redactor.recordToJson(session));
       }
     }
+    for (Map.Entry<String, List<SessionRecord>> share : findSummedCounters(request).entrySet()) {
+      for (SessionRecord counter : RecordDisplayOrder.sortForDisplay(share.getValue(), redactor)) {
+        reply.sendItem(redactor.recordToJson(counter).put("member", share.getKey()));
+      }
+    }
     reply.sendResult(ExitCode.OK, result);
+  }
+
+  /**
+   * Returns each balancer's entries if the request names a summed table. They are no replicated
+   * records, so a request for all tables omits them.
+   */
+  private SortedMap<String, List<SessionRecord>> findSummedCounters(ObjectNode request) {
+    Scope table = new ConfiguredRecordKinds(node.kinds()).parseOptionalFarmOrTable(request);
+    SortedMap<String, List<SessionRecord>> byMember = new TreeMap<>();
+    if (table != null && table.kind() == Kind.HAPROXY) {
+      node.visitSummedCounters(
+          (member, counter) -> {
+            if (counter.key().scope().equals(table)) {
+              byMember.computeIfAbsent(member, unused -> new ArrayList<>()).add(counter);
+            }
+          });
+    }
+    return byMember;
   }
 
   private void handleCount(ObjectNode request, ControlResponse reply)
       throws IOException, LogUnavailableException {
     ListingResponse result =
         new ListingResponse(LocalReplicaRead.begin(node), /* secretsSkipped= */ false);
-    for (Map.Entry<Scope, Integer> each : countRequestedRecords(request).entrySet()) {
+    SortedMap<Scope, Integer> counts = countRequestedRecords(request);
+    findSummedCounters(request).values().stream()
+        .flatMap(List::stream)
+        .map(SessionRecord::key)
+        .distinct()
+        .forEach(key -> counts.merge(key.scope(), 1, Integer::sum));
+    for (Map.Entry<Scope, Integer> each : counts.entrySet()) {
       reply.sendItem(toRecordCount(each.getKey(), each.getValue()));
     }
     reply.sendResult(ExitCode.OK, result);
