@@ -584,7 +584,8 @@ public final class LocalTables implements MirroredTables {
   }
 
   private void dropEvicted(OpaqueKey key) {
-    LocalEntry local = publisher.isIngesting() ? get(key) : null;
+    // A full write into a table that has become smaller must not shrink the cluster's.
+    LocalEntry local = publisher.isIngesting() && !fullWriteRunning ? get(key) : null;
     if (local != null && !evictions.isSmallerThanElsewhere(key.scope())) {
       publisher.onEvicted(local);
     }
