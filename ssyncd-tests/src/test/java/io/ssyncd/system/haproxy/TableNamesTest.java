@@ -11,7 +11,9 @@ import io.ssyncd.testkit.TestClusterMember;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Duration;
 import java.util.List;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -95,7 +97,10 @@ class TableNamesTest {
       assertThat(haproxy.entryCount("ssyncd/bans")).isOne();
 
       run("clear haproxy ssyncd/bans --yes").assertSuccess();
-      assertThat(haproxy.entryCount("ssyncd/bans")).isZero();
+      // An erased entry counts until HAProxy's next pass over the expired ones.
+      Awaitility.await()
+          .atMost(Duration.ofSeconds(60))
+          .until(() -> haproxy.entryCount("ssyncd/bans") == 0);
 
       haproxy.close();
       cluster
