@@ -370,6 +370,7 @@ class ActiveGuideTest {
               await().until(() -> check(member, "/ready").status() == 200);
             });
     while (!restart.isDone()) {
+      assertDaemonDoesNotRefuse(member);
       String cookie = "restart-" + requestCount;
       String server = visit(Setup.L4_BALANCER, "/login?" + cookie, "").server();
       for (String name : allBut(member)) {
@@ -386,6 +387,42 @@ class ActiveGuideTest {
     assertThat(member.readDaemonLog()).contains("for the upstream balancer to withdraw");
     assertThat(site.readKeepalivedLog(member).substring(keepalivedLog.length()))
         .doesNotContain("balancer_ready", "Entering");
+  }
+
+  /** The haproxy.cfg of release 1.3.0 would pass a 503 on to keepalived. */
+  private void assertDaemonDoesNotRefuse(TestClusterMember member) throws Exception {
+    try {
+      assertThat(site.getFromDaemon(member, "/ready").status()).isEqualTo(200);
+    } catch (IOException e) {
+      log.debug("The daemon is between its stop and its start: {}", e.toString());
+    }
+  }
+
+  @Test
+  void upstreamExampleServesWhileAllHaproxysWaitForTheirDaemons() throws Exception {
+    daemons.killAll();
+    daemons.members().forEach(member -> site.haproxy(member).close());
+    try {
+      await().until(() -> !isServed(Setup.L4_BALANCER));
+      for (TestClusterMember member : daemons.members()) {
+        site.startHaproxy(member);
+      }
+      await().untilAsserted(() -> assertServing(Setup.L4_BALANCER, ALL));
+      await().during(DETECTION_TIME).until(() -> isServed(Setup.L4_BALANCER));
+      assertChecksPassOnlyOn(List.of());
+    } finally {
+      daemons.start();
+    }
+    awaitHealthy();
+    assertNoClientMoved();
+  }
+
+  private boolean isServed(Setup setup) throws Exception {
+    try {
+      return visit(setup, "/", "").status() == 200;
+    } catch (IOException closed) {
+      return false;
+    }
   }
 
   @Test
