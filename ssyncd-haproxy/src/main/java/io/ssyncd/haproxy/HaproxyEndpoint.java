@@ -42,6 +42,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.function.BiConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -144,6 +145,12 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   @Override
   public TableCapacity capacity(Scope table) {
     return monitor.capacity(table);
+  }
+
+  @Override
+  public List<SessionKey> findLocalEntries(Scope table, Predicate<SessionRecord> filter)
+      throws IOException, InterruptedException {
+    return sink.findEntries(table, filter);
   }
 
   @Override

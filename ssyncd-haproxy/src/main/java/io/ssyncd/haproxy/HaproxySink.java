@@ -6,6 +6,7 @@ import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.link.PeerWriter;
 import io.ssyncd.haproxy.monitor.BalancerMonitor;
 import io.ssyncd.haproxy.peers.StickEntry;
+import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
@@ -420,7 +421,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     discardProposals(key -> selected.test(key.scope()));
     resetCounters(link.counters().keys(selected))
         .forEach(key -> erased.merge(key.scope(), 1, Integer::sum));
-    return eraseIfConnected(
+    return runIfConnected(
             haproxy -> {
               haproxy.refreshIncludingExpired();
               for (Scope scope : haproxy.tables().scopes()) {
@@ -443,12 +444,39 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
                     .filter(key -> config.isSummed(key.scopeName()))
                     .toList())
             .size();
-    Erasure<Integer> erasure =
+    WriterTask<Integer> erasure =
         haproxy -> {
           haproxy.awaitEndOfRead();
           return erase(haproxy, keys.stream().map(OpaqueKey.class::cast).iterator());
         };
-    return counters + eraseIfConnected(erasure).orElse(0);
+    return counters + runIfConnected(erasure).orElse(0);
+  }
+
+  /** See {@link io.ssyncd.node.peer.ClusterAwareEndpoint#findLocalEntries}. */
+  List<SessionKey> findEntries(Scope table, Predicate<SessionRecord> filter)
+      throws IOException, InterruptedException {
+    WriterTask<List<SessionKey>> search =
+        haproxy -> {
+          List<SessionKey> found = new ArrayList<>();
+          if (haproxy.tables().layout(table) == null) {
+            return found;
+          }
+          int steps = 0;
+          for (Iterator<OpaqueKey> keys = haproxy.keys(table); keys.hasNext(); ) {
+            LocalEntry local = haproxy.get(keys.next());
+            if (local != null
+                && !local.entry().isBlank()
+                && filter.test(
+                    StickEntryCodec.encode(local.entry()).later(config.clock().steppedMillis()))) {
+              found.add(local.entry().key());
+            }
+            if (++steps % StickTableWrite.ENTRIES_PER_CHUNK == 0) {
+              haproxy.yieldToLink();
+            }
+          }
+          return found;
+        };
+    return runIfConnected(search).orElse(List.of());
   }
 
   private void discardProposals(Predicate<OpaqueKey> keys) {
@@ -464,7 +492,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     if (keys.isEmpty()) {
       return List.of();
     }
-    return eraseIfConnected(haproxy -> resetCounters(haproxy, keys))
+    return runIfConnected(haproxy -> resetCounters(haproxy, keys))
         .orElseGet(() -> keys.stream().filter(link.counterExchange()::reset).toList());
   }
 
@@ -486,22 +514,22 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     return counted;
   }
 
-  private interface Erasure<T> {
+  private interface WriterTask<T> {
     T run(PeerWriter haproxy) throws IOException, InterruptedException;
   }
 
   /**
-   * Repeats an erasure that a reload interrupts. Returns empty if HAProxy is already unreachable,
-   * or exits meanwhile. The full write of the next connection then erases the idle entries.
+   * Repeats a task that a reload interrupts. Returns empty if HAProxy is already unreachable, or
+   * exits meanwhile. The full write of the next connection then erases the idle entries.
    */
-  private <T> Optional<T> eraseIfConnected(Erasure<T> erasure)
+  private <T> Optional<T> runIfConnected(WriterTask<T> task)
       throws IOException, InterruptedException {
     if (link.problem() != null && link.tables() == null) {
       return Optional.empty();
     }
     for (int attempt = 1; ; attempt++) {
       try (PeerWriter haproxy = link.openWriter()) {
-        return Optional.of(erasure.run(haproxy));
+        return Optional.of(task.run(haproxy));
       } catch (IOException e) {
         if (link.hasExited()) {
           return Optional.empty();

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 
 /** One write to one stick table. Confined to the thread of its {@link PeerWriter}. */
 final class StickTableWrite {
-  private static final int ENTRIES_PER_CHUNK = 1024;
+  static final int ENTRIES_PER_CHUNK = 1024;
 
   /**
    * A larger batch would save HAProxy more time, but its decoded records exceed the CPU's cache.

@@ -167,6 +167,20 @@ class HaproxyReloadTest extends HaproxyFixture {
   }
 
   @Test
+  void anOldEntryThatIsClearedInAnOverflowingTableIsDeleted() throws Exception {
+    useAdminSocket = true;
+    Balancer leader = start(sticky("type string len 32 size 100 expire 30m")).lead();
+    leader.readAll();
+    for (String client : CLIENTS.subList(0, 120)) {
+      leader.visitUntilStored(List.of(client));
+      await(() -> !replicatedData(client).isEmpty());
+    }
+    leader.haproxy.command("clear table shop key " + CLIENTS.get(45));
+    await(() -> cluster.table().get(key(CLIENTS.get(45))) == null);
+    assertThat(cluster.acceptedMutations()).contains(new Mutation.Delete(key(CLIENTS.get(45))));
+  }
+
+  @Test
   void replicatedEvictionsDoNotDisplaceTheEntriesOfAFullStandby() throws Exception {
     useAdminSocket = true;
     String small = sticky("type string len 32 size 100 expire 30m");

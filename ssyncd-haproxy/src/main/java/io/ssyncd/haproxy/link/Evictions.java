@@ -100,16 +100,20 @@ public final class Evictions {
 
   /**
    * Returns the latest use of a missing entry that counts as evicted, or {@link Long#MIN_VALUE}.
-   * That needs a table that has reached its size and is still full. A missing entry of its newer
-   * half was cleared. Call at the end of a check, before the missing entries are removed.
+   * That needs a table that has exceeded its size and is still full. Call at the end of a check,
+   * before the missing entries are removed.
+   *
+   * @param deletesOthers whether the other missing entries count as cleared. Only an entry that no
+   *     longer fits is then evicted, so that no lifted ban returns. Otherwise they are restored,
+   *     and the older half of the table is not worth that.
    */
-  long evictedUpToMs(TableMirror mirror) {
+  long evictedUpToMs(TableMirror mirror, boolean deletesOthers) {
     Scope scope = mirror.definition.scope();
     int limit = sizeLimit(scope);
     return mirror.size() > limit
             && !isSmallerThanElsewhere(scope)
             && isEvicting(scope, mirror.seenCount())
-        ? mirror.lastUseAtRank(limit / 2 + 1)
+        ? mirror.lastUseAtRank((deletesOthers ? limit : limit / 2) + 1)
         : Long.MIN_VALUE;
   }
 

@@ -108,6 +108,7 @@ public final class LocalTables implements MirroredTables {
   private final Map<Scope, Long> oversizedKeys = new ConcurrentHashMap<>();
 
   private final AtomicInteger size = new AtomicInteger();
+  private List<Scope> fullNopurgeAtLastCheck = List.of();
   private long readNumber;
   private boolean overflowedSinceRead;
   private volatile boolean overflowed;
@@ -696,14 +697,19 @@ public final class LocalTables implements MirroredTables {
 
   /**
    * The cluster refuses the new keys of a full {@code nopurge} table, even if HAProxy has just made
-   * room for them. Only a full read offers them again.
+   * room for them. Only a full read offers them again, and the one that finds a {@code clear table}
+   * comes too early.
    */
   private boolean mayHaveUnreplicatedEntries() {
     TableView state = publisher.state();
     return state != null
         && mirrors.keySet().stream()
-            .filter(scope -> evictions.isNopurge(scope) && mayEvict(scope, mirror(scope).size()))
+            .filter(scope -> isFullNopurge(scope) || fullNopurgeAtLastCheck.contains(scope))
             .anyMatch(scope -> mirror(scope).size() > state.counts().getOrDefault(scope, 0));
+  }
+
+  private boolean isFullNopurge(Scope scope) {
+    return evictions.isNopurge(scope) && mayEvict(scope, mirror(scope).size());
   }
 
   /**
@@ -720,6 +726,7 @@ public final class LocalTables implements MirroredTables {
   private void onCheckStarted() {
     readNumber++;
     provenComplete.clear();
+    fullNopurgeAtLastCheck = mirrors.keySet().stream().filter(this::isFullNopurge).toList();
     shrunk = false;
     cleared.onCheckStarted(config.nowMs());
     mirrors.values().forEach(TableMirror::markAllUnseen);
@@ -928,7 +935,10 @@ public final class LocalTables implements MirroredTables {
           OpaqueKey key = local.entry().key();
           if (local.entry().usedMs()
               <= evictedUpToMs.computeIfAbsent(
-                  key.scope(), scope -> evictions.evictedUpToMs(mirror(scope)))) {
+                  key.scope(),
+                  scope ->
+                      evictions.evictedUpToMs(
+                          mirror(scope), mayDelete && publisher.isIngesting()))) {
             dropEvicted(key);
           } else if (conflicts != null && awaitsOtherBalancers(local, intervalMs)) {
             // With another origin, the entry would be proposed again after its deletion.

@@ -87,7 +87,8 @@ public record LocalEntry(StickEntry entry, Origin origin) {
    */
   public boolean isEvictedFrom(TableView state) {
     long usedMs = entry.usedMs() - TIME_TOLERANCE_MS;
-    return usedMs <= state.evictedUpToMs(entry.key().scope()).orElse(Long.MIN_VALUE)
+    return hasTime()
+        && usedMs <= state.evictedUpToMs(entry.key().scope()).orElse(Long.MIN_VALUE)
         && usedMs > state.droppedAtMs(entry.key()).orElse(Long.MIN_VALUE)
         && usedMs > state.clearedOrPurgedAtMs(entry.key().scope()).orElse(Long.MIN_VALUE)
         && state.get(entry.key()) == null;

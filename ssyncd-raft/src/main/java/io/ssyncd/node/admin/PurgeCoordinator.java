@@ -14,6 +14,7 @@ import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -24,6 +25,7 @@ import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
 import io.ssyncd.table.TableListener;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -146,6 +148,10 @@ final class PurgeCoordinator implements TableListener {
           deletes.add(new Mutation.Delete(record.key()));
         }
       }
+      if (table.evictedUpToMs(scope.getKey()).isPresent()) {
+        findEvictedEntries(scope.getKey(), filter)
+            .forEach(key -> deletes.add(new Mutation.Delete(key)));
+      }
       if (!deletes.isEmpty()) {
         found.put(scope.getKey(), deletes);
       }
@@ -165,6 +171,27 @@ final class PurgeCoordinator implements TableListener {
           }
         });
     return found;
+  }
+
+  /** A proxy can keep an entry after the cluster has evicted its record. */
+  private List<SessionKey> findEvictedEntries(Scope scope, Predicate<SessionRecord> filter)
+      throws LogUnavailableException, InterruptedException {
+    List<SessionKey> keys = new ArrayList<>();
+    for (ClusterAwareEndpoint endpoint : feeds.clusterAwareEndpoints()) {
+      try {
+        keys.addAll(
+            endpoint.findLocalEntries(
+                scope, entry -> filter.test(entry) && table.get(entry.key()) == null));
+      } catch (IOException e) {
+        throw new LogUnavailableException(
+            "Nothing was purged, because "
+                + scope
+                + " cannot be read on this host: "
+                + e.getMessage(),
+            e);
+      }
+    }
+    return keys;
   }
 
   /** Advances the clear or purge time of a farm, table or map, without deleting a record. */

@@ -2,8 +2,12 @@ package io.ssyncd.node.peer;
 
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 
 /** An endpoint that compares its host with the other balancers, and prepares planned handovers. */
 public interface ClusterAwareEndpoint extends Endpoint {
@@ -21,6 +25,15 @@ public interface ClusterAwareEndpoint extends Endpoint {
   /** Returns how many records the cluster may keep of a table. Never blocks. */
   default TableCapacity capacity(Scope table) {
     return TableCapacity.UNKNOWN;
+  }
+
+  /**
+   * Returns the keys of the local proxy's matching entries in one table, whether or not the cluster
+   * has their records. The filter receives wall-clock times. Blocks.
+   */
+  default List<SessionKey> findLocalEntries(Scope table, Predicate<SessionRecord> filter)
+      throws IOException, InterruptedException {
+    return List.of();
   }
 
   /** Returns whether a planned handover must wait for {@link #queuePendingChanges}. */

@@ -133,7 +133,7 @@ class FloodTest {
    */
   @ParameterizedTest
   @ValueSource(strings = {"active-active", "active-standby"})
-  @Timeout(value = 30, unit = TimeUnit.MINUTES)
+  @Timeout(1800)
   void aFloodHarmsNeitherBansNorEstablishedClients(String mode) throws IOException {
     configure(mode, "size " + SIZE);
     TestClusterMember leader = cluster.start();
@@ -234,6 +234,18 @@ class FloodTest {
     for (TestClusterMember member : cluster.daemons().members()) {
       member.runCtl("write", "haproxy").assertSuccess();
       assertThat(keys(cluster.haproxy(member))).hasSize(3000);
+    }
+
+    for (TestClusterMember member : cluster.daemons().members()) {
+      member.replaceInConfigFile("max-entries = 2000", "max-entries = 2500");
+      member.runCtl("reload").assertSuccess();
+    }
+    eventually(() -> assertThat(records(leader)).isEqualTo(2495));
+
+    String evicted = cookies(0, 1).get(0);
+    leader.runCtl("purge", "--key", evicted, "--yes").assertSuccess();
+    for (HaproxyProcess haproxy : cluster.proxies()) {
+      eventually(() -> assertThat(keys(haproxy).contains(evicted)).isFalse());
     }
   }
 
