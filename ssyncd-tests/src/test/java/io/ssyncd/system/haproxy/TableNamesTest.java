@@ -94,13 +94,13 @@ class TableNamesTest {
       }
       assertRefused("show haproxy ssyncd/private", "haproxy.tables does not select it");
       assertRefused("show haproxy ssyncd/rates.others", "use /rates");
-      assertThat(haproxy.entryCount("ssyncd/bans")).isOne();
+      assertThat(haproxy.command("show table ssyncd/bans")).contains("gpt0=1");
 
       run("clear haproxy ssyncd/bans --yes").assertSuccess();
-      // An erased entry counts until HAProxy's next pass over the expired ones.
+      // The peers protocol has no deletion, so HAProxy can still list the entry, without its data.
       Awaitility.await()
           .atMost(Duration.ofSeconds(60))
-          .until(() -> haproxy.entryCount("ssyncd/bans") == 0);
+          .until(() -> !haproxy.command("show table ssyncd/bans").contains("gpt0=1"));
 
       haproxy.close();
       cluster
