@@ -47,8 +47,11 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   private static final Path SELF = PROC.resolve("self");
   private static final Path TMP = Path.of("/tmp");
 
-  /** The {@code TMPDIR} that deploy/systemd/keepalived.conf sets. It is in memory. */
-  private static final Path SHIPPED_TMPDIR = Path.of("/run/ssyncd");
+  /**
+   * The {@code TMPDIR} that deploy/systemd/keepalived.conf sets. It is in memory, and only that
+   * drop-in creates it. Any user can create files in it, as in /tmp.
+   */
+  static final Path SHIPPED_TMPDIR = Path.of("/run/ssyncd/tmp");
 
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(25);
@@ -112,7 +115,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
     List<KeepalivedDump.Instance> instances = new ArrayList<>();
     Duration startupDelay = Duration.ZERO;
     for (Path process : findMainProcesses(all)) {
-      Set<Path> directories = findDumpDirectories(process);
+      Set<Path> directories = findDumpDirectories(process, SHIPPED_TMPDIR);
       directories.addAll(extraDirectories);
       DumpDirectoryCheck.awaitQuickWrites(runtime, directories.iterator().next());
       Map<Path, Map<String, Object>> before = listDumps(directories);
@@ -264,7 +267,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   }
 
   /** The first directory is the one that keepalived uses, or else the one that may be on a disk. */
-  private static Set<Path> findDumpDirectories(Path process) throws IOException {
+  static Set<Path> findDumpDirectories(Path process, Path shippedTmpdir) throws IOException {
     Set<Path> directories = new LinkedHashSet<>();
     try {
       for (String variable : read(process.resolve("environ")).split("\0", -1)) {
@@ -274,6 +277,9 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
       }
     } catch (IOException e) {
       log.debug("Cannot read keepalived's TMPDIR, which is normal under systemd.", e);
+      if (Files.isDirectory(shippedTmpdir)) {
+        directories.add(shippedTmpdir);
+      }
     }
     directories.add(TMP);
     for (Path privateTmp : list(TMP, "systemd-private-*-keepalived*")) {
@@ -281,7 +287,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
         directories.add(privateTmp.resolve("tmp"));
       }
     }
-    directories.add(SHIPPED_TMPDIR);
+    directories.add(shippedTmpdir);
     return directories;
   }
 

@@ -16,7 +16,7 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Tests which files count as the response to a request. */
+/** Tests where the dump is expected, and which files count as the response to a request. */
 class KeepalivedDumpReaderTest {
   private static final String TEXT = RecordedKeepalived.text();
   private static final KeepalivedDump DUMP = KeepalivedDump.parse(TEXT).orElseThrow();
@@ -33,6 +33,46 @@ class KeepalivedDumpReaderTest {
 
   private Path write(String name, String text) throws IOException {
     return Files.writeString(directory.resolve(name), text);
+  }
+
+  @Test
+  void expectsTheDumpInTheShippedDirectoryIfTheEnvironmentIsHidden() throws IOException {
+    Path shipped = directory.resolve("tmp");
+    assertThat(expectedDirectory(shipped)).as("without the drop-in").hasToString("/tmp");
+    Files.createDirectory(shipped);
+    assertThat(expectedDirectory(shipped)).isEqualTo(shipped);
+
+    write("environ", "LANG=C\0");
+    assertThat(expectedDirectory(shipped)).hasToString("/tmp");
+    write("environ", "LANG=C\0TMPDIR=/var/tmp\0");
+    assertThat(expectedDirectory(shipped)).hasToString("/var/tmp");
+  }
+
+  private Path expectedDirectory(Path shipped) throws IOException {
+    return KeepalivedDumpReader.findDumpDirectories(directory, shipped).iterator().next();
+  }
+
+  @Test
+  void dropInCreatesATmpdirForAllUsersWithoutOpeningTheTrackFilesDirectory() throws Exception {
+    List<String> unit = Files.readAllLines(Path.of("../deploy/systemd/keepalived.conf"));
+    assertThat(unit).contains("Environment=TMPDIR=" + KeepalivedDumpReader.SHIPPED_TMPDIR);
+    String command =
+        unit.stream()
+            .filter(line -> line.startsWith("ExecStartPre="))
+            .map(line -> line.replace("ExecStartPre=", "").replace(" /run/", " run/"))
+            .findFirst()
+            .orElseThrow();
+
+    ProcessBuilder shell = new ProcessBuilder("/bin/sh", "-c", "umask 022; " + command);
+    assertThat(shell.directory(directory.toFile()).start().waitFor()).isZero();
+
+    Path tmpdir = Path.of(directory.toString() + KeepalivedDumpReader.SHIPPED_TMPDIR);
+    assertThat(modeOf(tmpdir)).isEqualTo("1777");
+    assertThat(modeOf(directory.resolve("run/ssyncd"))).isEqualTo("755");
+  }
+
+  private static String modeOf(Path file) throws IOException {
+    return Integer.toOctalString((int) Files.getAttribute(file, "unix:mode") & 01777);
   }
 
   @Test
