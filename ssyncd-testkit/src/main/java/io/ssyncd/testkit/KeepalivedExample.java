@@ -130,7 +130,7 @@ public final class KeepalivedExample {
    * Deletes the member's files for keepalived, which a real host keeps in /run and loses at a boot.
    */
   public static void deleteRunFiles(TestClusterMember member) throws IOException {
-    for (String suffix : List.of("", ".alive", ".guard", ".pid", ".stopped")) {
+    for (String suffix : List.of("", ".alive", ".guard", ".pid", ".stopped", ".unweighted")) {
       Files.deleteIfExists(Path.of(member.keepalivedTrackFile() + suffix));
     }
     Files.deleteIfExists(notifyFifoPath(member));

@@ -49,6 +49,7 @@ public final class LocalVipMonitor implements AutoCloseable {
   /** Reads the instances if no setting names a VIP. Its verdict does not apply. */
   private final @Nullable KeepalivedConfigMonitor activeActiveConfig;
 
+  private volatile boolean trackFileUnweighted;
   private volatile boolean activeActive;
   private volatile boolean ignoresMaintenanceFile;
   private volatile Readiness activeActiveFinding = Readiness.READY;
@@ -159,7 +160,11 @@ public final class LocalVipMonitor implements AutoCloseable {
           KeepalivedConfigMonitor.POLL_INTERVAL,
           () -> {
             monitor.poll(runtime.nanoTime(), proxies.get());
-            trackFile.setUnweighted(isTrackFileUnweighted());
+            KeepalivedVerdict verdict = monitor.verdict();
+            if (verdict != null) {
+              trackFile.setUnweighted(verdict.trackFileIsUnweighted());
+            }
+            trackFileUnweighted = trackFile.isUnweighted();
           });
     }
   }
@@ -187,12 +192,6 @@ public final class LocalVipMonitor implements AutoCloseable {
       return keepalivedConfig.readiness();
     }
     return activeActive ? activeActiveFinding : Readiness.READY;
-  }
-
-  /** Returns whether keepalived takes every track value except 0 for FAULT. Thread-safe. */
-  private boolean isTrackFileUnweighted() {
-    KeepalivedVerdict verdict = keepalivedVerdict();
-    return verdict != null && verdict.trackFileIsUnweighted();
   }
 
   boolean observesRunningKeepalived() {
@@ -230,7 +229,7 @@ public final class LocalVipMonitor implements AutoCloseable {
     KeepalivedVerdict verdict = keepalivedVerdict();
     String reason =
         refusal.findVipIneligibilityReason(
-            isTrackFileUnweighted() ? TrackFile.valueWithoutWeight(trackFileValue) : trackFileValue,
+            trackFileUnweighted ? TrackFile.valueWithoutWeight(trackFileValue) : trackFileValue,
             verdict == null ? 0 : verdict.lowestPriority(),
             obstacle,
             runtime.nanoTime());

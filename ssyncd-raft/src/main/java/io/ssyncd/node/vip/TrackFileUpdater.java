@@ -7,6 +7,8 @@ import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
+import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -26,6 +28,10 @@ import org.slf4j.LoggerFactory;
  * <p>The track file has one writer at a time. If keepalived runs the {@link Guard}, this class
  * writes it only while the heartbeat is steady. A daemon that is starting or partly hung would
  * otherwise put a host that the guard lets serve into FAULT.
+ *
+ * <p>If keepalived ignores the file's weight, the weighted values would put every host into FAULT.
+ * Only a dump changes that finding. A marker file keeps it for the guard and for a restarted
+ * daemon.
  */
 public final class TrackFileUpdater {
   private static final Duration FIRST_WRITE_TIMEOUT = Duration.ofSeconds(2);
@@ -33,6 +39,7 @@ public final class TrackFileUpdater {
   private static final Logger log = LoggerFactory.getLogger(TrackFileUpdater.class);
 
   private final MemberRuntime runtime;
+  private final KeepalivedFiles files;
   private final NodeLoop writer;
   private final boolean vipFollowsLeader;
   private final @Nullable TrackFile file;
@@ -45,7 +52,12 @@ public final class TrackFileUpdater {
   private final AtomicBoolean heartbeatQueued = new AtomicBoolean();
 
   private final AtomicBoolean holdsVip = new AtomicBoolean();
-  private final AtomicBoolean unweighted = new AtomicBoolean();
+  private final @Nullable Path unweightedMarker;
+  private volatile boolean unweightedAtStart;
+
+  /** Null until this process has read a dump. */
+  private volatile @Nullable Boolean unweightedInLastDump;
+
   private volatile boolean vipUnattended;
   private volatile boolean closed;
 
@@ -56,6 +68,7 @@ public final class TrackFileUpdater {
       MaintenanceModeFlag maintenanceMode,
       NodeLoop writer) {
     this.runtime = runtime;
+    this.files = files;
     this.writer = writer;
     this.vipFollowsLeader = config.promotion().drawsAddress();
     this.heartbeat = HeartbeatFile.fromConfig(runtime, files, config).orElse(null);
@@ -63,10 +76,7 @@ public final class TrackFileUpdater {
         heartbeat == null
             ? null
             : new Guard(config.promotion(), config.dataDirectory(), files, heartbeat);
-    if (guard != null) {
-      // The policy's first value precedes start(), and must not replace the guard's.
-      writer.execute(guard::poll);
-    }
+    this.unweightedMarker = heartbeat == null ? null : heartbeat.sibling(".unweighted");
     boolean strict = config.promotion().gate() == NodeConfig.Gate.STRICT;
     IntSupplier afterExit =
         () -> maintenanceMode.isEnabled() ? TrackFile.FORCE_FAULT : valueAfterExit(strict);
@@ -74,11 +84,26 @@ public final class TrackFileUpdater {
         config
             .promotion()
             .trackFile()
-            .map(path -> new TrackFile(runtime, files, path, () -> translate(afterExit.getAsInt())))
+            .map(path -> new TrackFile(runtime, files, path, afterExit))
             .orElse(null);
+    if (guard != null) {
+      // The policy's first value precedes start(), and must not replace the guard's.
+      writer.execute(this::readInitialState);
+    }
+  }
+
+  private void readInitialState() {
+    if (guard != null) {
+      guard.poll();
+    }
+    unweightedAtStart = unweightedMarker != null && files.exists(unweightedMarker);
   }
 
   private int valueAfterExit(boolean strict) {
+    if (isUnweighted()) {
+      // keepalived drops the guard together with the weights, so no program would end FAULT.
+      return TrackFile.NOT_READY;
+    }
     if (isGuarded()) {
       return TrackFile.valueForGuard(value.get(), holdsVip.get());
     }
@@ -120,11 +145,19 @@ public final class TrackFileUpdater {
     }
   }
 
-  /** Records whether keepalived ignores the file's weight. Does not block. */
+  /** Records whether a dump shows the file with weight 0. Only one thread may call this. */
   void setUnweighted(boolean next) {
-    if (unweighted.getAndSet(next) != next) {
-      writer.execute(this::write);
+    boolean changed = next != isUnweighted();
+    unweightedInLastDump = next;
+    if (changed) {
+      writer.execute(this::refresh);
     }
+  }
+
+  /** Returns whether keepalived, as last seen, takes every value except 0 for FAULT. */
+  boolean isUnweighted() {
+    Boolean seen = unweightedInLastDump;
+    return seen == null ? unweightedAtStart : seen;
   }
 
   /** Records without blocking that the node thread makes progress. Call four times a second. */
@@ -187,6 +220,24 @@ public final class TrackFileUpdater {
       guard.setWatchingVip(vipUnattended);
     }
     write();
+    updateUnweightedMarker();
+  }
+
+  private void updateUnweightedMarker() {
+    boolean wanted = isUnweighted();
+    if (unweightedMarker == null || closed || files.exists(unweightedMarker) == wanted) {
+      return;
+    }
+    try {
+      if (wanted) {
+        files.replace(unweightedMarker, 1);
+      } else {
+        files.delete(unweightedMarker);
+      }
+    } catch (IOException e) {
+      // The track file is in the same directory, and its failure raises a warning.
+      log.debug("Cannot update {}.", unweightedMarker, e);
+    }
   }
 
   private void write() {
@@ -196,7 +247,7 @@ public final class TrackFileUpdater {
   }
 
   private int translate(int weighted) {
-    return unweighted.get() ? TrackFile.valueWithoutWeight(weighted) : weighted;
+    return isUnweighted() ? TrackFile.valueWithoutWeight(weighted) : weighted;
   }
 
   /** Returns the value that keepalived sees, which is 0 if no track file is configured. */

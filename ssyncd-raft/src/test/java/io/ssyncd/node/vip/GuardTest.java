@@ -53,6 +53,7 @@ class GuardTest {
   private Path heartbeat;
   private Path state;
   private boolean daemonWorks;
+  private long addedUptimeSeconds;
   private final List<HttpServer> servers = new ArrayList<>();
 
   @AfterEach
@@ -179,6 +180,50 @@ class GuardTest {
     guard(SILENT);
     advanceSeconds(10);
     assertThat(guard(SILENT)).as("a former holder does not bid again").isEqualTo(LAST_RESORT);
+  }
+
+  /** The cases are a slow response, a full queue, a full backlog, and a refused connection. */
+  @ParameterizedTest
+  @CsvSource({
+    "28, 000:0.001, false",
+    "0, 503:0.001, false",
+    "28, 000:0.000, false",
+    "7, 000:0.000, true"
+  })
+  void takesAnOverloadedVipOnlyOnceInTenMinutes(int exitCode, String output, boolean bidsAgain)
+      throws Exception {
+    Files.writeString(state, "1 - - -\n");
+    assertThat(watchVipFail(exitCode, output)).isEqualTo(OUTBIDDING);
+    assertThat(guard(SILENT)).as("a bid lasts until it wins").isEqualTo(OUTBIDDING);
+    guard(HELD);
+
+    assertThat(watchVipFail(exitCode, output) == OUTBIDDING).isEqualTo(bidsAgain);
+
+    addedUptimeSeconds += 600;
+    assertThat(watchVipFail(exitCode, output)).isEqualTo(OUTBIDDING);
+  }
+
+  /** Lets the VIP respond and then fail, while this host's proxy works. Returns the track value. */
+  private int watchVipFail(int exitCode, String output) throws Exception {
+    replaceProgram("curl", "echo 200:0.001");
+    guard(SILENT);
+    replaceProgram(
+        "curl",
+        "case $* in *--connect-to*) echo 200:0.001 ;; *) echo %s; exit %d ;; esac"
+            .formatted(output, exitCode));
+    guard(SILENT);
+    addedUptimeSeconds += 7;
+    return guard(SILENT);
+  }
+
+  @Test
+  void writesOnlyZeroAndFaultIfKeepalivedIgnoresTheWeight() throws Exception {
+    Files.writeString(dir.resolve("ready.unweighted"), "1\n");
+    assertThat(guard(HELD)).isZero();
+    assertThat(guard(SILENT)).isZero();
+
+    new MaintenanceModeFlag(dir).setEnabled(true);
+    assertThat(guard(HELD)).isEqualTo(FORCE_FAULT);
   }
 
   @Test
@@ -404,7 +449,7 @@ class GuardTest {
   }
 
   private int run(List<Object> arguments) throws Exception {
-    long now = MemberRuntime.system().uptime().toMillis() / 10;
+    long now = MemberRuntime.system().uptime().toMillis() / 10 + 100 * addedUptimeSeconds;
     Path uptime = Files.writeString(dir.resolve("uptime"), BigDecimal.valueOf(now, 2) + " 0\n");
     if (daemonWorks) {
       Files.writeString(heartbeat, now + "\n");

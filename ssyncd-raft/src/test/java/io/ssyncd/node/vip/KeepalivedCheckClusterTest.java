@@ -3,6 +3,7 @@ package io.ssyncd.node.vip;
 import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
@@ -65,6 +66,50 @@ class KeepalivedCheckClusterTest {
 
   private List<Warning> warnings(String name) {
     return cluster.node(name).status().warnings();
+  }
+
+  /** In a plain sync group, keepalived runs no guard and gives the track file the weight 0. */
+  private void startStrictSiteWithoutWeights() throws Exception {
+    cluster.gate = NodeConfig.Gate.STRICT;
+    for (String name : NAMES) {
+      hosts.get(name).reload(dumpOf(name).replace("weight 1", "weight 0"));
+    }
+    startWithMemberAServing();
+    awaitOnAllMembers("with weight 1");
+    time.runFor(SETTLE_TIME);
+    assertThat(NAMES).map(cluster::readTrackValue).containsExactly("0", "-254", "-254");
+  }
+
+  @Test
+  void withoutWeightsOnlyMaintenanceModeKeepsFaultAfterAnExit() throws Exception {
+    startStrictSiteWithoutWeights();
+    cluster.node("c").takeOutOfService(true);
+    time.runFor(SETTLE_TIME);
+    assertThat(cluster.trackFile("b").resolveSibling("b.stopped")).hasContent("0");
+
+    for (String name : List.of("c", "b", "a")) {
+      cluster.stop(name);
+    }
+
+    assertThat(NAMES).map(cluster::readTrackValue).containsExactly("0", "0", "-254");
+  }
+
+  @Test
+  void onlyADumpRestoresTheWeightedValues() throws Exception {
+    startStrictSiteWithoutWeights();
+    hosts.values().forEach(host -> host.reload(null));
+    awaitOnAllMembers("is unchecked");
+    time.assertHoldsFor(SETTLE_TIME, () -> cluster.readTrackValue("a").equals("0"));
+
+    cluster.stop("a");
+    cluster.start("a");
+    cluster.electAndAwaitIngest("a");
+    time.runFor(SETTLE_TIME);
+    assertThat(cluster.readTrackValue("a")).as("after a restart").isEqualTo("0");
+
+    NAMES.forEach(name -> hosts.get(name).reload(dumpOf(name)));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
+    assertThat(cluster.trackFile("a").resolveSibling("a.unweighted")).doesNotExist();
   }
 
   @Test

@@ -226,6 +226,25 @@ class KeepalivedLinesTest {
   }
 
   @Test
+  void siteWithAPlainSyncGroupServesAfterAllDaemonsHaveStopped() throws Exception {
+    loadOnAll(text -> addSecondInstance(text) + GROUP.formatted(""));
+    for (Balancer each : site.all()) {
+      site.daemons()
+          .awaitThat(
+              "the dump with the group",
+              () -> Files.exists(Path.of(each.member().keepalivedTrackFile() + ".unweighted")));
+    }
+
+    standbys().forEach(each -> each.member().stop());
+    leader.member().stop();
+
+    site.daemons()
+        .awaitThat(
+            "one VIP holder", () -> site.all().stream().filter(Balancer::holdsVip).count() == 1);
+    assertClientsKeepTheirServers();
+  }
+
+  @Test
   void holderKeepsAdvertisingWhileTheDirectoryOfItsDumpIsFrozen() throws Exception {
     assumeTrue(LoopDisk.isAvailable(), "There are no loop devices");
     Balancer host = standbys().get(0);
