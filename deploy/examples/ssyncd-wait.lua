@@ -66,9 +66,12 @@ local SETTLE_MS = 1500
 -- this covers a restart of the daemon.
 local VIP_GRACE_MS = 30000
 
+-- How long checks wait after a reload for the old process's state, which normally takes milliseconds.
+local HANDOVER_MS = 500
+
 local STARTED_MS = now_ms()
 
--- After a reload, the process has received its predecessor's entries. Variables are not passed on.
+-- Tells only that an old process existed, not what it had.
 local RELOADED = (function()
   local file = io.open("/proc/self/cmdline")
   if not file then
@@ -79,21 +82,25 @@ local RELOADED = (function()
   return arguments:find("\0%-s[ft]\0%d") ~= nil
 end)()
 
+local function has_state(txn)
+  return txn:get_var("proc.ssyncd_filled") == 1 or txn:get_var("proc.ssyncd_had_state") == 1
+end
+
 -- The daemon's report is nil if it has not responded. Its last report then remains the upper limit.
 local function own_rank(txn, report)
   if report then
     txn:set_var("proc.ssyncd_report", report)
   end
   if report == CURRENT then
-    txn:set_var("proc.ssyncd_was_current", 1)
+    txn:set_var("proc.ssyncd_had_state", 1)
     return CURRENT
   end
-  local filled = RELOADED or txn:get_var("proc.ssyncd_filled") == 1 or txn:get_var("proc.ssyncd_was_current")
-  return math.min(filled and STALE or EMPTY, txn:get_var("proc.ssyncd_report") or STALE)
+  return math.min(has_state(txn) and STALE or EMPTY, txn:get_var("proc.ssyncd_report") or STALE)
 end
 
 -- The check's code is the rank, or the HTTP status if that balancer has the section of ssyncd 1.3.0.
 -- There is no code if the balancer has not responded. While a check runs, its code is unreliable.
+-- Until a balancer's first check has ended, the best rank that the old process knew stands in.
 local function best_rank(txn)
   local best = UNFIT
   local backend = core.backends[BALANCERS]
@@ -101,12 +108,73 @@ local function best_rank(txn)
     local stats = server:get_stats()
     local variable = "proc.ssyncd_rank_" .. stats.sid
     local code = stats.check_code
-    if not code or (code ~= 0 and stats.check_status:sub(1, 1) ~= "*") then
+    local status = stats.check_status or ""
+    if code ~= 0 and status ~= "INI" and status:sub(1, 1) ~= "*" then
       txn:set_var(variable, code == 200 and STALE or code and code <= CURRENT and code or UNFIT)
     end
-    best = math.max(best, txn:get_var(variable) or UNFIT)
+    best = math.max(best, txn:get_var(variable) or txn:get_var("proc.ssyncd_inherited_best") or UNFIT)
   end
   return best
+end
+
+-- A reload changes no verdict. It erases all variables, so each check saves them in the stick table
+-- BALANCERS. The next process receives it with the other tables, so it inherits the rank only if it
+-- inherits the entries. The key is the host's name, because plain peers would share the table.
+-- The entry's 32 bits hold a byte for each of these times, and then a byte for the ranks. The times
+-- are saved as ages, because each process has its own clock. Ages are rounded up, and 0 means unset.
+local TIMES = { "proc.ssyncd_started_at", "proc.ssyncd_best_at", "proc.ssyncd_draining_at" }
+
+-- The highest age exceeds every wait.
+local TICK_MS = math.max(EMPTY_WAIT_MS, VIP_GRACE_MS) // 250
+
+local function encode_state(txn)
+  local state = 0
+  for _, name in ipairs(TIMES) do
+    local time = txn:get_var(name)
+    state = state << 8 | (time and math.min(math.max(0, now_ms() - time) // TICK_MS + 1, 255) or 0)
+  end
+  local report = txn:get_var("proc.ssyncd_report") or STALE
+  return state << 8 | (has_state(txn) and 1 or 0) << 6 | best_rank(txn) << 3 | report
+end
+
+-- What this process has learned itself is newer, and stays.
+local function restore_state(txn, state)
+  local function restore(name, value)
+    txn:set_var(name, txn:get_var(name) or value)
+  end
+  restore("proc.ssyncd_saves_state", 1)
+  restore("proc.ssyncd_had_state", state >> 6 & 1)
+  restore("proc.ssyncd_inherited_best", state >> 3 & 7)
+  restore("proc.ssyncd_report", state & 7)
+  -- The inherited rank takes the place of the time in which a new process learns the others' ranks.
+  restore("proc.ssyncd_outranked_at", now_ms() - SETTLE_MS)
+  for i = #TIMES, 1, -1 do
+    state = state >> 8
+    if state & 255 > 0 then
+      restore(TIMES[i], now_ms() - (state & 255) * TICK_MS)
+    end
+  end
+end
+
+-- Sets proc.ssyncd_started_at once the old process's state has arrived, or is no longer expected.
+-- Returns whether the check should wait for it.
+local function awaits_handover(txn)
+  if txn:get_var("proc.ssyncd_started_at") then
+    return false
+  end
+  local first_check = txn:get_var("proc.ssyncd_first_check_at") or now_ms()
+  txn:set_var("proc.ssyncd_first_check_at", first_check)
+  local state = RELOADED and txn.c:table_gpt0(txn.sf:hostname(), BALANCERS) or 0
+  if state ~= 0 then
+    restore_state(txn, state)
+  elseif not RELOADED then
+    txn:set_var("proc.ssyncd_started_at", STARTED_MS)
+  elseif now_ms() - first_check >= LIMIT_MS then
+    txn:set_var("proc.ssyncd_started_at", STARTED_MS - EMPTY_WAIT_MS)
+  else
+    return now_ms() - first_check < HANDOVER_MS
+  end
+  return false
 end
 
 -- Returns "serving", "withdrawn", or "outranked" for a balancer that serves until its grace ends.
@@ -117,7 +185,9 @@ local function judge(txn, rank, grace)
     txn:set_var("proc.ssyncd_outranked_at", now)
     return best_at and now - best_at < grace and "outranked" or "withdrawn"
   end
-  if rank == EMPTY and not RELOADED and not best_at and now - STARTED_MS < EMPTY_WAIT_MS then
+  -- An old process that handed over nothing may have been serving, so its successor does not wait.
+  local started_at = txn:get_var("proc.ssyncd_started_at")
+  if rank == EMPTY and not best_at and started_at and now - started_at < EMPTY_WAIT_MS then
     return "withdrawn"
   end
   -- One missed check of a better balancer must not grant a withdrawn one another grace.
@@ -143,18 +213,30 @@ end
 
 -- Tells the daemon which upstream balancers have seen a withdrawal. A stopping daemon waits for them.
 core.register_action("ssyncd-ready-request", { "http-req" }, function(txn)
+  if awaits_handover(txn) then
+    act.wake_time(10)
+    return act.YIELD
+  end
   txn.http:req_set_header("ssyncd-verdict", judge(txn, txn:get_var("proc.ssyncd_rank") or own_rank(txn), SETTLE_MS))
   if is_from_this_host(txn) or txn.sf:req_fhdr("user-agent") == BALANCERS then
     txn.http:req_del_header("ssyncd-checker")
   else
     txn.http:req_set_header("ssyncd-checker", "from " .. txn.sf:src())
   end
+  -- An earlier save could overwrite the old process's entry.
+  if txn:get_var("proc.ssyncd_started_at") and txn:get_var("proc.ssyncd_saves_state") then
+    txn:set_var("txn.ssyncd_state", encode_state(txn))
+  end
 end)
 
 core.register_action("ssyncd-ready-response", { "http-res" }, function(txn)
   local passed = txn.f:status() == 200
-  -- A daemon of ssyncd 1.3.0 reports no rank.
-  local report = math.tointeger(tonumber(txn.sf:res_fhdr("ssyncd-rank"))) or passed and CURRENT or UNFIT
+  -- A daemon of ssyncd 1.3.0 reports no rank, and would replicate a saved state.
+  local rank = math.tointeger(tonumber(txn.sf:res_fhdr("ssyncd-rank")))
+  if rank then
+    txn:set_var("proc.ssyncd_saves_state", 1)
+  end
+  local report = rank or passed and CURRENT or UNFIT
   txn:set_var("txn.ssyncd_report", report)
   if txn.sf:res_fhdr("ssyncd-draining") == "1" then
     txn:set_var("proc.ssyncd_draining_at", now_ms())

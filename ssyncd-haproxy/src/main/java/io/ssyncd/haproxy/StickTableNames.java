@@ -76,6 +76,9 @@ public final class StickTableNames {
     if (shared == null || isKnown(table)) {
       return Optional.empty();
     }
+    if (table.equals(HaproxyConfig.HEALTH_CHECK_TABLE)) {
+      return Optional.of("holds the state of this host's health check, and is not replicated");
+    }
     if (shared.contains(table)) {
       return Optional.of(
           config.holdsSums(table)

@@ -53,6 +53,7 @@ abstract class HaproxyFixture {
   /** Applies to the endpoints that are opened next. */
   boolean useAdminSocket;
 
+  String tablePattern = "*shop*";
   List<String> summedTables = List.of();
   boolean activeActive;
 
@@ -181,7 +182,7 @@ abstract class HaproxyFixture {
   private HaproxyEndpoints factory(SocketAddress peer, String name, SocketAddress adminSocket) {
     HostClock clock =
         new HostClock(() -> System.currentTimeMillis() + clockStepMs.get(), System::nanoTime);
-    MapGlobs tables = new MapGlobs(List.of("*shop*"));
+    MapGlobs tables = new MapGlobs(List.of(tablePattern));
     return new HaproxyEndpoints(
         MemberRuntime.system(),
         new HaproxyConfig(

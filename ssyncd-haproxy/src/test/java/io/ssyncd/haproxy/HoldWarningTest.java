@@ -12,6 +12,8 @@ import java.util.List;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks what a member says about the configuration that a real HAProxy has loaded. */
 @Tag("haproxy")
@@ -91,6 +93,31 @@ class HoldWarningTest extends HaproxyFixture {
     Balancer balancer = new Balancer(configure(configure(""), "first", sections).start());
 
     balancer.awaitWarning("haproxy-hold-missing", "shop in listen direct", Readiness.State.READY);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"*", "*shop*"})
+  void neitherReplicatesNorReportsTheTableOfTheHealthCheck(String pattern) throws Exception {
+    tablePattern = pattern;
+    String example = Files.readString(LUA.resolveSibling("haproxy-active.cfg"));
+    String sections =
+        example
+            .substring(example.indexOf("listen ready"))
+            .replace(":8404\n    no log", "$DIR/check.sock\n    no log")
+            .replace("127.0.0.1:7780", "$DIR/nonexistent")
+            .replaceAll("10\\.0\\.0\\.\\d:8404", "\\$DIR/check.sock");
+    HaproxyProcess haproxy = configure(configure(""), "cart", sections).start();
+    haproxy.command("set table ready-balancers key lb1 data.gpt0 1");
+    Balancer balancer = new Balancer(haproxy);
+
+    balancer.awaitWarning("haproxy-table-local", "cart", Readiness.State.READY);
+    assertThat(balancer.endpoint.sink().warnings())
+        .noneMatch(warning -> warning.text().contains("ready-balancers"));
+    assertThat(warnings(balancer, "haproxy-hold-missing")).isEmpty();
+    assertThat(balancer.link().tables().sharedNames()).contains("ready-balancers");
+    assertThat(balancer.link().tables().scopes())
+        .contains(SHOP)
+        .noneMatch(scope -> scope.name().equals("ready-balancers"));
   }
 
   @Test

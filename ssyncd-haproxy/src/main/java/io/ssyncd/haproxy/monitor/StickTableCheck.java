@@ -83,6 +83,7 @@ final class StickTableCheck {
     List<String> excluded =
         shared.stream()
             .filter(name -> !config.tables().match(name))
+            .filter(name -> !name.equals(HaproxyConfig.HEALTH_CHECK_TABLE))
             .filter(name -> !config.isSummed(name) && !config.holdsSums(name))
             .toList();
     if (!excluded.isEmpty()) {

@@ -42,6 +42,9 @@ public record HaproxyConfig(
   /** Is appended to a summed table's name to name the table for the other balancers' sums. */
   public static final String OTHERS_SUFFIX = ".others";
 
+  /** The example's health check keeps this host's state in this table, so no pattern selects it. */
+  public static final String HEALTH_CHECK_TABLE = "ready-balancers";
+
   public static final String ACTIVE_STANDBY = "active-standby";
   public static final String ACTIVE_ACTIVE = "active-active";
 
@@ -50,11 +53,14 @@ public record HaproxyConfig(
 
   /** Returns whether the table's entries are committed to the log. */
   public boolean isReplicated(String table) {
-    return tables.match(table) && !isSummed(table) && !holdsSums(table);
+    return tables.match(table)
+        && !table.equals(HEALTH_CHECK_TABLE)
+        && !isSummed(table)
+        && !holdsSums(table);
   }
 
   public boolean isSummed(String table) {
-    return summedTables.match(table) && !holdsSums(table);
+    return summedTables.match(table) && !table.equals(HEALTH_CHECK_TABLE) && !holdsSums(table);
   }
 
   /** Returns whether the table is the {@code NAME.others} of a summed table. */

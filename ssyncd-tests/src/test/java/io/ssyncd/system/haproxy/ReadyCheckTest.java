@@ -9,7 +9,9 @@ import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.node.ServingRank;
 import io.ssyncd.system.haproxy.ActiveGuideSite.Response;
 import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.HaproxyExample;
 import io.ssyncd.testkit.HaproxyProcess;
+import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -20,6 +22,8 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ConditionFactory;
 import org.jspecify.annotations.Nullable;
@@ -119,6 +123,19 @@ class ReadyCheckTest {
 
     Response check(String from) throws IOException {
       return ActiveGuideSite.send(from, address, 8404, "/ready", "");
+    }
+
+    /** Without a daemon, a new HAProxy hands over no table during its first ten seconds. */
+    void awaitAbilityToHandOver() {
+      Pattern resynced = Pattern.compile(" flags=0x\\p{XDigit}*[37bf] resync_timeout=");
+      await().until(() -> resynced.matcher(haproxy.command("show peers")).find());
+    }
+
+    /** A check saves the state that the previous one has left. */
+    void reloadAfterACheck() throws IOException {
+      awaitAbilityToHandOver();
+      check(network + 10);
+      haproxy.reload();
     }
 
     boolean passesUpstream() throws IOException {
@@ -265,6 +282,7 @@ class ReadyCheckTest {
   @Test
   void reloadWithdrawsNoBalancerWithOrWithoutDaemons() throws Exception {
     startCurrent(all);
+    first.awaitAbilityToHandOver();
     first.haproxy.reload();
     assertAlways(() -> first.passesKeepalived() && first.passesUpstream());
 
@@ -272,6 +290,141 @@ class ReadyCheckTest {
     assertAlways(() -> countPassing() == 3);
     first.haproxy.reload();
     assertAlways(() -> countPassing() == 3);
+  }
+
+  @Test
+  void reloadDoesNotGiveAnEmptyProcessTheState() throws Exception {
+    startCurrent(others());
+    others().forEach(Balancer::killDaemon);
+    first.haproxy.start();
+    first.report(ServingRank.STALE, 200);
+    assertAlways(first::failsBoth);
+    first.killDaemon();
+    first.reloadAfterACheck();
+    assertAlways(first::failsBoth);
+    assertThat(first.check(network + 10).text()).contains("ssyncd-rank: 2");
+  }
+
+  @Test
+  void reloadsNeitherEndNorRestartTheWaitOfAnEmptyProcess() throws Exception {
+    // The wait must outlast the time in which HAProxy cannot hand over.
+    Duration wait = LONG_WAIT.multipliedBy(2);
+    Path lua = first.haproxy.configFile().resolveSibling("ssyncd-wait.lua");
+    String limit = "EMPTY_WAIT_MS = ";
+    Files.writeString(
+        lua, replace(Files.readString(lua), limit + LONG_WAIT.toMillis(), limit + wait.toMillis()));
+    long startNanos = System.nanoTime();
+    first.report(ServingRank.EMPTY, 503);
+    first.haproxy.start();
+    first.awaitAbilityToHandOver();
+    reloadEverySecondUntil(first::passesUpstream);
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isGreaterThan(wait);
+    first.reloadAfterACheck();
+    assertAlways(first::passesUpstream);
+  }
+
+  @Test
+  void reloadsKeepMaintenanceWithoutTheDaemons() throws Exception {
+    startCurrent(all);
+    first.awaitAbilityToHandOver();
+    first.report(ServingRank.UNFIT, 503);
+    await().until(first::failsBoth);
+    all.forEach(Balancer::killDaemon);
+    for (int i = 0; i < 2; i++) {
+      assertAlways(first::failsBoth);
+      first.haproxy.reload();
+    }
+    assertAlways(first::failsBoth);
+    assertThat(first.check(network + 10).text()).contains("ssyncd-rank: 1");
+  }
+
+  @Test
+  void reloadsNeitherEndNorRestartTheGraceOfTheVip() throws Exception {
+    startCurrent(all);
+    first.awaitAbilityToHandOver();
+    first.killDaemon();
+    await().until(() -> !first.passesUpstream());
+    first.reloadAfterACheck();
+    assertAlways(() -> first.passesKeepalived() && !first.passesUpstream());
+    reloadEverySecondUntil(first::failsBoth);
+    first.reloadAfterACheck();
+    assertAlways(first::failsBoth);
+  }
+
+  @Test
+  void reloadAfterADrainKeepsTheGraceOfTheVip() throws Exception {
+    startCurrent(all);
+    first.awaitAbilityToHandOver();
+    first.drains = true;
+    first.report(ServingRank.STALE, 200);
+    assertAlways(LONG_WAIT, first::passesKeepalived);
+    first.killDaemon();
+    first.reloadAfterACheck();
+    assertAlways(() -> first.passesKeepalived() && !first.passesUpstream());
+  }
+
+  @Test
+  void stateThatArrivesLateIsInherited() throws Exception {
+    startCurrent(all);
+    first.killDaemon();
+    await().until(() -> !first.passesUpstream());
+    Matcher entry =
+        Pattern.compile("key=(\\S+) .*gpt0=(\\d+)")
+            .matcher(first.haproxy.command("show table ready-balancers"));
+    assertThat(entry.find()).isTrue();
+    first.haproxy.close();
+    reloadFromAProcessWithoutTheCheck();
+    assertThat(first.check(network + 10).text()).contains("ssyncd-rank: 2");
+
+    first.haproxy.command(
+        "set table ready-balancers key %s data.gpt0 %s".formatted(entry.group(1), entry.group(2)));
+    assertThat(first.check(network + 10).text()).contains("ssyncd-rank: 3");
+  }
+
+  @Test
+  void stateSurvivesAReloadInTheChrootOfTheExample() throws Exception {
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "chroot needs root");
+    Path chroot = first.haproxy.adminSocket().getParent();
+    Files.delete(chroot.resolve("ssyncd-wait.lua"));
+    String config =
+        HaproxyExample.install(EXAMPLES, "haproxy-active.cfg", "haproxy-active.conf", chroot)
+            .config();
+    config = replace(config, "bind :", "bind " + first.address + ":");
+    config = replace(config, "127.0.0.1:7780", first.address + ":7780");
+    config = replace(replace(config, "10.0.0.", network), "10.1.0.", network);
+    Files.writeString(first.haproxy.configFile(), config + "global\n  maxconn 200\n");
+    startCurrent(all);
+    first.awaitAbilityToHandOver();
+    first.killDaemon();
+    await().until(() -> !first.passesUpstream());
+    first.reloadAfterACheck();
+    assertAlways(() -> first.passesKeepalived() && !first.passesUpstream());
+  }
+
+  @Test
+  void reloadThatAddsTheCheckServesWithoutADaemon() throws Exception {
+    reloadFromAProcessWithoutTheCheck();
+    assertAlways(LONG_WAIT, first::passesUpstream);
+  }
+
+  private void reloadFromAProcessWithoutTheCheck() throws IOException {
+    String config = Files.readString(first.haproxy.configFile());
+    first.haproxy.configure("backend shop").start();
+    Files.writeString(first.haproxy.configFile(), config);
+    first.haproxy.reload();
+  }
+
+  private void reloadEverySecondUntil(Callable<Boolean> condition) {
+    await()
+        .pollInterval(Duration.ofSeconds(1))
+        .until(
+            () -> {
+              if (condition.call()) {
+                return true;
+              }
+              first.haproxy.reload();
+              return condition.call();
+            });
   }
 
   @Test
@@ -305,6 +458,8 @@ class ReadyCheckTest {
     first.haproxy.start();
     await().until(first::passesUpstream);
     assertAlways(first::passesUpstream);
+    // That daemon would replicate the entry.
+    assertThat(first.haproxy.entryCount("ready-balancers")).isZero();
     first.report(null, 503);
     await().until(first::failsBoth);
   }
