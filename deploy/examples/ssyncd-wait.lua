@@ -227,6 +227,8 @@ core.register_action("ssyncd-ready-request", { "http-req" }, function(txn)
   if txn:get_var("proc.ssyncd_started_at") and txn:get_var("proc.ssyncd_saves_state") then
     txn:set_var("txn.ssyncd_state", encode_state(txn))
   end
+  -- Without a result, HAProxy would read the earlier act.YIELD again, and the check would hang.
+  return act.CONTINUE
 end)
 
 core.register_action("ssyncd-ready-response", { "http-res" }, function(txn)

@@ -404,6 +404,8 @@ class ReadyCheckTest {
   @Test
   void reloadThatAddsTheCheckServesWithoutADaemon() throws Exception {
     reloadFromAProcessWithoutTheCheck();
+    // This check waits for a handover that never comes.
+    assertThat(first.passesUpstream()).isTrue();
     assertAlways(LONG_WAIT, first::passesUpstream);
   }
 
