@@ -255,6 +255,14 @@ final class ActiveGuideSite implements AutoCloseable {
     }
   }
 
+  boolean isWithdrawnUpstream(TestClusterMember member) throws IOException {
+    return upstream
+        .command("show stat")
+        .lines()
+        .anyMatch(
+            line -> line.startsWith("balancers," + member.name() + ",") && line.contains(",DOWN"));
+  }
+
   @Override
   public void close() {
     daemons.close();

@@ -432,6 +432,8 @@ class ActiveGuideTest {
     site.haproxy(member).close();
     try {
       awaitServing(allBut(member));
+      // Retries hide a dead balancer from the clients before its check has failed.
+      await().until(() -> site.isWithdrawnUpstream(member));
       site.startHaproxy(member);
       assertKeepServing(allBut(member));
     } finally {
