@@ -75,7 +75,7 @@ class ClearTableTest {
                 .addMemberConfigLine("lb2", settings),
             SECTIONS);
     first = cluster.proxies().get(0);
-    second = cluster.proxies().get(1);
+    second = cluster.proxies().get(1).configure(SECTIONS.replace("size 20 ", "size 1k "));
     cluster.start();
   }
 
@@ -277,7 +277,7 @@ class ClearTableTest {
     ban("tiny", "evicted");
     fill(first, "tiny", "gpc0 1", 40);
     awaitLog(0, "nearly full");
-    awaitLog(1, "nearly full");
+    assertThat(count(second, "tiny key evicted")).as("the balancer with the larger table").isOne();
 
     ban("bans", "restarted");
     first.command("clear table bans");
