@@ -2,6 +2,7 @@ package io.ssyncd.cli.response;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import io.ssyncd.session.Kind;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -41,7 +42,8 @@ public class RecordView implements FarmOrTable {
 
   /** Returns the balancer that has counted a summed table's entry, or "" for any other record. */
   public String countingMember() {
-    return json.path("member").asText();
+    // An override has this field too, for its author.
+    return kind().equals(Kind.HAPROXY.word()) ? json.path("member").asText() : "";
   }
 
   JsonNode json() {
