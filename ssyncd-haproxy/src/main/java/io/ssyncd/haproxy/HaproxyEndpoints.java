@@ -39,6 +39,7 @@ import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for the local HAProxy, and defines how stick-table entries are displayed. */
 public final class HaproxyEndpoints implements EndpointFactory {
+  public static final Kind KIND = Kind.HAPROXY;
 
   private final MemberRuntime runtime;
   private final HaproxyConfig config;

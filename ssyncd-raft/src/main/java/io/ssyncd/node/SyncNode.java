@@ -19,6 +19,7 @@ import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.lifecycle.NodeComponents;
 import io.ssyncd.node.lifecycle.NodeShutdown;
+import io.ssyncd.node.peer.ServingRank;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.status.Reporting;

@@ -91,6 +91,11 @@ public enum Kind {
     return this == HAPROXY;
   }
 
+  /** Returns whether a full table of this kind evicts its least recently used records. */
+  public boolean evictsWhenFull() {
+    return this == HAPROXY;
+  }
+
   /** Returns whether the proxy of this kind can serve clients on all balancers at once. */
   public boolean supportsActiveActive() {
     return this == HAPROXY;

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.page;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpHandler;
-import io.ssyncd.node.ServingRank;
+import io.ssyncd.node.peer.ServingRank;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.util.Optional;

@@ -14,7 +14,7 @@ import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.daemon.page.UpstreamDrain;
 import io.ssyncd.log.LogFigures;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.ServingRank;
+import io.ssyncd.node.peer.ServingRank;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

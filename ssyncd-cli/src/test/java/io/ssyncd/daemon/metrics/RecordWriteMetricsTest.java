@@ -15,7 +15,7 @@ import io.ssyncd.node.NodeStatus.FeedStatus;
 import io.ssyncd.node.NodeStatus.SinkStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
-import io.ssyncd.node.ServingRank;
+import io.ssyncd.node.peer.ServingRank;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Scope;
 import java.net.InetAddress;

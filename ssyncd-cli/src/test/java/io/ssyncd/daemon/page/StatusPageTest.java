@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.metrics.MetricsServer;
 import io.ssyncd.log.LogFigures;
-import io.ssyncd.node.ServingRank;
+import io.ssyncd.node.peer.ServingRank;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -2,8 +2,8 @@ package io.ssyncd.node.health;
 
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.ServingRank;
 import io.ssyncd.node.base.ServingRecord;
+import io.ssyncd.node.peer.ServingRank;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.session.Bytes;

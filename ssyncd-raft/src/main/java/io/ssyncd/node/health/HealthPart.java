@@ -9,7 +9,6 @@ import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.ServingRank;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
@@ -24,6 +23,7 @@ import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
+import io.ssyncd.node.peer.ServingRank;
 import io.ssyncd.node.probe.ProbeMonitor;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.readiness.StateTracker;
@@ -53,6 +53,8 @@ import org.jspecify.annotations.Nullable;
  * thread, and the other methods are thread-safe.
  */
 public final class HealthPart implements Health {
+  private static final Kind ACTIVE_ACTIVE_KIND =
+      Lists.filter(List.of(Kind.values()), Kind::supportsActiveActive).get(0);
 
   /**
    * The maximum age of the computed readiness. An older value means that the node thread is
@@ -298,7 +300,7 @@ public final class HealthPart implements Health {
 
   private void trackState(MemberReadiness own, long nowNanos) {
     LogStatus log = context.raft().status();
-    Readiness.Impact proxy = own.readinessFor(Kind.HAPROXY.word()).impact();
+    Readiness.Impact proxy = own.readinessFor(ACTIVE_ACTIVE_KIND.word()).impact();
     boolean hasState =
         (hadStateAtStart || cluster.replica().isCaughtUp())
             && context.raft().replicaState() != ReplicaState.REMOVED;
@@ -314,7 +316,7 @@ public final class HealthPart implements Health {
   }
 
   private static boolean isUnwrittenHaproxy(LocalFeed local) {
-    return local.feed().kind() == Kind.HAPROXY && local.isProxyEmptyAfterRestart();
+    return local.feed().kind() == ACTIVE_ACTIVE_KIND && local.isProxyEmptyAfterRestart();
   }
 
   public void stopProbes() {

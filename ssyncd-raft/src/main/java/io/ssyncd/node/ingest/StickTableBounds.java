@@ -2,6 +2,7 @@ package io.ssyncd.node.ingest;
 
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -14,6 +15,7 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
@@ -33,7 +35,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the ingest thread, except for {@link #hasExcess}.
  */
 final class StickTableBounds {
-  static final Kind KIND = Kind.HAPROXY;
+  static final Kind KIND = Lists.filter(List.of(Kind.values()), Kind::evictsWhenFull).get(0);
 
   /** Leaves most of a batch to the clients' changes. */
   private static final int MAX_EXCESS_PER_BATCH = EntryCodec.MAX_MUTATIONS / 16;

@@ -1,4 +1,4 @@
-package io.ssyncd.node;
+package io.ssyncd.node.peer;
 
 /**
  * How well a balancer would serve clients, from worst to best. A balancer should receive no clients

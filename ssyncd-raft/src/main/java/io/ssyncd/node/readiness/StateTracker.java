@@ -1,7 +1,7 @@
 package io.ssyncd.node.readiness;
 
 import io.ssyncd.log.concurrent.GracePeriod;
-import io.ssyncd.node.ServingRank;
+import io.ssyncd.node.peer.ServingRank;
 import java.time.Duration;
 
 /**

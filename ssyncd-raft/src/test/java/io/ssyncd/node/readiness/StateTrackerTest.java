@@ -2,7 +2,7 @@ package io.ssyncd.node.readiness;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.node.ServingRank;
+import io.ssyncd.node.peer.ServingRank;
 import io.ssyncd.node.readiness.StateTracker.Facts;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;

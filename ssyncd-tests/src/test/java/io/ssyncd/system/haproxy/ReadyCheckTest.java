@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
-import io.ssyncd.node.ServingRank;
+import io.ssyncd.node.peer.ServingRank;
 import io.ssyncd.system.haproxy.ActiveGuideSite.Response;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.HaproxyExample;

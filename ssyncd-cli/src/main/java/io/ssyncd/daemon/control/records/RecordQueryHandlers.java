@@ -70,7 +70,7 @@ public final class RecordQueryHandlers {
   private SortedMap<String, List<SessionRecord>> findSummedCounters(ObjectNode request) {
     Scope table = new ConfiguredRecordKinds(node.kinds()).parseOptionalFarmOrTable(request);
     SortedMap<String, List<SessionRecord>> byMember = new TreeMap<>();
-    if (table != null && table.kind() == Kind.HAPROXY) {
+    if (table != null && table.kind().supportsActiveActive()) {
       node.visitSummedCounters(
           (member, counter) -> {
             if (counter.key().scope().equals(table)) {

@@ -38,7 +38,7 @@ public record StickTableArgument(SyncNode node, ControlHandler handler) implemen
           NotPermittedException {
     StickTableNames names = request.hasNonNull(SCOPE) ? findNames() : null;
     Set<String> kinds = names == null ? Set.of() : requestedKinds(request);
-    if (names != null && kinds.contains(Kind.HAPROXY.word())) {
+    if (names != null && kinds.contains(HaproxyEndpoints.KIND.word())) {
       String given = request.path(SCOPE).asText();
       String table = names.normalize(given);
       // With several kinds, the name may belong to a farm, a backend or a map.
@@ -71,14 +71,14 @@ public record StickTableArgument(SyncNode node, ControlHandler handler) implemen
   }
 
   private @Nullable StickTableNames findNames() {
-    if (!(new ConfiguredRecordKinds(node.kinds()).endpointFactoryFor(Kind.HAPROXY)
+    if (!(new ConfiguredRecordKinds(node.kinds()).endpointFactoryFor(HaproxyEndpoints.KIND)
         instanceof HaproxyEndpoints haproxy)) {
       return null;
     }
     return haproxy.tableNames(
-        node.endpointOf(Kind.HAPROXY).orElse(null),
+        node.endpointOf(HaproxyEndpoints.KIND).orElse(null),
         node.table().counts().keySet().stream()
-            .filter(scope -> scope.kind() == Kind.HAPROXY)
+            .filter(scope -> scope.kind() == HaproxyEndpoints.KIND)
             .map(Scope::name)
             .collect(Collectors.toSet()));
   }
