@@ -34,6 +34,9 @@ final class FailOpenInvariants {
    */
   private final long[] vipResponded;
 
+  /** Each boot starts a new guard, which has not seen the VIP's earlier responses. */
+  private final SimulatedGuard[] guards;
+
   private long lastServed;
   private long lastExcused;
   private long takenAt;
@@ -45,6 +48,7 @@ final class FailOpenInvariants {
     this.inService = new long[size];
     this.vipWasSilent = new long[size];
     this.vipResponded = new long[size];
+    this.guards = new SimulatedGuard[size];
   }
 
   boolean apply() {
@@ -81,7 +85,9 @@ final class FailOpenInvariants {
       daemonWorked[i] = host.isActive() ? Math.min(now, host.daemon.stalledSince) : daemonWorked[i];
       possibleWithoutDaemon |= canServe(host) && now - daemonWorked[i] > REACTION_TIME;
       inService[i] = host.maintenance ? inService[i] : now;
-      if (holds || !cluster.keepalived.vipRespondsTo(host)) {
+      boolean booted = guards[i] != host.guard;
+      guards[i] = host.guard;
+      if (holds || booted || !cluster.keepalived.vipRespondsTo(host)) {
         vipWasSilent[i] = now;
       }
       if (holds) {
