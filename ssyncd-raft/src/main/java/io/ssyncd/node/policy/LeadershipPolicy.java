@@ -452,9 +452,12 @@ public final class LeadershipPolicy {
       String reason =
           wouldClaimVip() && !local.hasRecords() && vip.absent() ? reasonToLeaveVipToPeer() : null;
       if (reason != null) {
-        boolean waited = isPastDeadline() || now - state.noQuorumSince >= settings.deadline();
-        track(
-            waited ? rank() : gated(rank()), "the replicated state is still empty, and " + reason);
+        String why = "the replicated state is still empty, and " + reason;
+        if (isPastDeadline() || now - state.noQuorumSince >= settings.deadline()) {
+          trackByRank(why);
+        } else {
+          track(gated(rank()), why);
+        }
       }
     }
 
