@@ -148,7 +148,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   }
 
   @Override
-  public List<SessionKey> findLocalEntries(Scope table, Predicate<SessionRecord> filter)
+  public List<SessionRecord> findLocalEntries(Scope table, Predicate<SessionKey> filter)
       throws IOException, InterruptedException {
     return sink.findEntries(table, filter);
   }

@@ -453,22 +453,20 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   }
 
   /** See {@link io.ssyncd.node.peer.ClusterAwareEndpoint#findLocalEntries}. */
-  List<SessionKey> findEntries(Scope table, Predicate<SessionRecord> filter)
+  List<SessionRecord> findEntries(Scope table, Predicate<SessionKey> filter)
       throws IOException, InterruptedException {
-    WriterTask<List<SessionKey>> search =
+    WriterTask<List<SessionRecord>> search =
         haproxy -> {
-          List<SessionKey> found = new ArrayList<>();
+          List<SessionRecord> found = new ArrayList<>();
           if (haproxy.tables().layout(table) == null) {
             return found;
           }
           int steps = 0;
           for (Iterator<OpaqueKey> keys = haproxy.keys(table); keys.hasNext(); ) {
             LocalEntry local = haproxy.get(keys.next());
-            if (local != null
-                && !local.entry().isBlank()
-                && filter.test(
-                    StickEntryCodec.encode(local.entry()).later(config.clock().steppedMillis()))) {
-              found.add(local.entry().key());
+            if (local != null && !local.entry().isBlank() && filter.test(local.entry().key())) {
+              found.add(
+                  StickEntryCodec.encode(local.entry()).later(config.clock().steppedMillis()));
             }
             if (++steps % StickTableWrite.ENTRIES_PER_CHUNK == 0) {
               haproxy.yieldToLink();

@@ -55,6 +55,7 @@ public final class OperatorCommandsPart implements OperatorCommands {
   private static final Logger log = LoggerFactory.getLogger(OperatorCommands.class);
   private final WriteCommandExecutor writes;
   private final LocalClearCommandExecutor clears;
+  private final EvictedEntrySearch evictedEntries;
   private final PurgeCoordinator purges;
   private final ReplicatedStateBackupAndRestore snapshots;
   private final TableDiffs diffs;
@@ -93,7 +94,8 @@ public final class OperatorCommandsPart implements OperatorCommands {
     TableView localTimeTable =
         new ClockAdjustedTableView(context.runtime(), table, replication.clockOffset()::aheadMs);
     clears = new LocalClearCommandExecutor(context, cluster, feeds, localTimeTable);
-    purges = new PurgeCoordinator(context, cluster, feeds);
+    evictedEntries = new EvictedEntrySearch(context, feeds);
+    purges = new PurgeCoordinator(context, cluster, feeds, evictedEntries);
     snapshots = new ReplicatedStateBackupAndRestore(context, cluster, replication.limits());
     diffs =
         new TableDiffs(
@@ -117,6 +119,7 @@ public final class OperatorCommandsPart implements OperatorCommands {
   public void registerComparisons(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
     table.onApplied(diffs.listener());
     handlers.put(MemberRequest.COMPARE_REPLICAS, diffs);
+    handlers.put(MemberRequest.LIST_EVICTED, evictedEntries);
     handlers.put(
         MemberRequest.CALL_SERVICE,
         (from, request) ->
@@ -133,6 +136,7 @@ public final class OperatorCommandsPart implements OperatorCommands {
 
   public void tick() {
     diffs.tick();
+    evictedEntries.tick();
   }
 
   @Override
@@ -321,6 +325,7 @@ public final class OperatorCommandsPart implements OperatorCommands {
   public void close() {
     writes.close();
     diffs.close();
+    evictedEntries.close();
   }
 
   /**

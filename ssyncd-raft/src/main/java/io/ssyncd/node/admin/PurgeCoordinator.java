@@ -14,7 +14,6 @@ import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -25,7 +24,6 @@ import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableCopy;
 import io.ssyncd.table.TableListener;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -80,10 +78,16 @@ final class PurgeCoordinator implements TableListener {
   private final ClusterMemberView members;
   private final Proposer proposer;
   private final LocalFeedRegistry feeds;
+  private final EvictedEntrySearch evictedEntries;
   private final AtomicBoolean busy = new AtomicBoolean();
   private final AtomicLong compactedIndex = new AtomicLong();
 
-  PurgeCoordinator(MemberContext context, Cluster cluster, LocalFeedRegistry feeds) {
+  PurgeCoordinator(
+      MemberContext context,
+      Cluster cluster,
+      LocalFeedRegistry feeds,
+      EvictedEntrySearch evictedEntries) {
+    this.evictedEntries = evictedEntries;
     this.runtime = context.runtime();
     this.feeds = feeds;
     this.self = context.name();
@@ -149,7 +153,8 @@ final class PurgeCoordinator implements TableListener {
         }
       }
       if (table.evictedUpToMs(scope.getKey()).isPresent()) {
-        findEvictedEntries(scope.getKey(), filter)
+        evictedEntries
+            .find(scope.getKey(), filter)
             .forEach(key -> deletes.add(new Mutation.Delete(key)));
       }
       if (!deletes.isEmpty()) {
@@ -171,27 +176,6 @@ final class PurgeCoordinator implements TableListener {
           }
         });
     return found;
-  }
-
-  /** A proxy can keep an entry after the cluster has evicted its record. */
-  private List<SessionKey> findEvictedEntries(Scope scope, Predicate<SessionRecord> filter)
-      throws LogUnavailableException, InterruptedException {
-    List<SessionKey> keys = new ArrayList<>();
-    for (ClusterAwareEndpoint endpoint : feeds.clusterAwareEndpoints()) {
-      try {
-        keys.addAll(
-            endpoint.findLocalEntries(
-                scope, entry -> filter.test(entry) && table.get(entry.key()) == null));
-      } catch (IOException e) {
-        throw new LogUnavailableException(
-            "Nothing was purged, because "
-                + scope
-                + " cannot be read on this host: "
-                + e.getMessage(),
-            e);
-      }
-    }
-    return keys;
   }
 
   /** Advances the clear or purge time of a farm, table or map, without deleting a record. */

@@ -14,6 +14,8 @@ public enum MemberRequest {
    * unknown requests, as it does in 1.0.0.
    */
   COMPARE_REPLICAS(1),
+  /** Lists the entries that a proxy still has after the cluster has evicted their records. */
+  LIST_EVICTED(119),
   /** Asks whether a connection to a static floating IP has arrived. */
   FIND_CONNECTION(120),
   /** Starts, polls or cancels a verified handover or a drill. */

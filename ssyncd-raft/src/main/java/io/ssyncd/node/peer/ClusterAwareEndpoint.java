@@ -28,10 +28,10 @@ public interface ClusterAwareEndpoint extends Endpoint {
   }
 
   /**
-   * Returns the keys of the local proxy's matching entries in one table, whether or not the cluster
-   * has their records. The filter receives wall-clock times. Blocks.
+   * Returns the local proxy's entries with matching keys in one table, whether or not the cluster
+   * has their records. Their times are wall-clock times. Blocks.
    */
-  default List<SessionKey> findLocalEntries(Scope table, Predicate<SessionRecord> filter)
+  default List<SessionRecord> findLocalEntries(Scope table, Predicate<SessionKey> filter)
       throws IOException, InterruptedException {
     return List.of();
   }

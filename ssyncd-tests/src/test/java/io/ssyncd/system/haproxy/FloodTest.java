@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -172,6 +173,11 @@ class FloodTest {
 
     assertThat(cluster.awaitHealthy()).isSameAs(leader);
     assertThat(records(leader)).isBetween(SIZE * 9 / 10, SIZE);
+    assertThat(leader.status().orElseThrow().path("queues"))
+        .as("the default of haproxy.max-entries, which follows from the container's heap")
+        .filteredOn(queue -> queue.path("name").asText().equals("table haproxy"))
+        .singleElement()
+        .satisfies(limit -> assertThat(limit.path("bound").asInt()).isBetween(200_000, 225_000));
     List<String> later = cookies(100, 200);
     List<String> laterServers = flooded.visit(later);
     awaitEverywhere(later);
@@ -180,6 +186,7 @@ class FloodTest {
     other.close();
     other.start().awaitEndOfHold();
     assertThat(keys(other).containsAll(established)).isTrue();
+    assertThat(records(followers.get(1))).as("records in a refill").isLessThanOrEqualTo(SIZE);
     flooded.reload();
     flooded.awaitEndOfHold();
     assertThat((allServe ? other : flooded).visit(later)).isEqualTo(laterServers);
@@ -242,8 +249,14 @@ class FloodTest {
     }
     eventually(() -> assertThat(records(leader)).isEqualTo(2495));
 
-    String evicted = cookies(0, 1).get(0);
-    leader.runCtl("purge", "--key", evicted, "--yes").assertSuccess();
+    // The restarted HAProxy receives only the entries that have records.
+    TestClusterMember restarted = cluster.daemons().followers().get(0);
+    cluster.haproxy(restarted).close();
+    cluster.haproxy(restarted).start().awaitEndOfHold();
+    Set<String> withoutRecord = new HashSet<>(keys(serving));
+    withoutRecord.removeAll(keys(cluster.haproxy(restarted)));
+    String evicted = withoutRecord.iterator().next();
+    restarted.runCtl("purge", "--key", evicted, "--yes").assertSuccess();
     for (HaproxyProcess haproxy : cluster.proxies()) {
       eventually(() -> assertThat(keys(haproxy).contains(evicted)).isFalse());
     }
