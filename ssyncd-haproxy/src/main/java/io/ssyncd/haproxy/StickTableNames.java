@@ -46,20 +46,25 @@ public final class StickTableNames {
   /** Returns ssyncd's name for the table, or the given name. May wait for the admin socket. */
   public String normalize(String name) throws InterruptedException {
     int slash = name.indexOf('/');
-    return slash > 0 && mayBeOwnSection(name.substring(0, slash)) ? name.substring(slash) : name;
+    return slash > 0 && findOwnSection().map(name.substring(0, slash)::equals).orElse(true)
+        ? name.substring(slash)
+        : name;
   }
 
-  /** Another section can have a table of the same name. Only the admin socket tells them apart. */
-  private boolean mayBeOwnSection(String section) throws InterruptedException {
+  /**
+   * Returns the name of ssyncd's peers section, which only the admin socket shows. Without it,
+   * {@link #normalize} cannot tell apart two sections' tables of the same name.
+   */
+  public Optional<String> findOwnSection() throws InterruptedException {
     SocketAddress address = config.adminSocket();
     if (address == null || shared == null) {
-      return true;
+      return Optional.empty();
     }
     try (AdminSocket socket = AdminSocket.open(runtime, config.connector(), address)) {
-      return socket.findConnectedSection().name().equals(section);
+      return Optional.of(socket.findConnectedSection().name());
     } catch (IOException e) {
       log.debug("The admin socket does not tell the name of the peers section.", e);
-      return true;
+      return Optional.empty();
     }
   }
 

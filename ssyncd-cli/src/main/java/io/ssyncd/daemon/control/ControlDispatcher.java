@@ -79,7 +79,9 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(new FindAndHistoryHandlers(node).handlersByCommand());
     for (String name :
         List.of("show", "count", "watch", "clear", "purge", "write", "find", "history")) {
-      byName.computeIfPresent(name, (same, handler) -> new StickTableArgument(node, handler));
+      boolean deletes = name.equals("clear") || name.equals("purge");
+      byName.computeIfPresent(
+          name, (same, handler) -> new StickTableArgument(node, deletes, handler));
     }
   }
 

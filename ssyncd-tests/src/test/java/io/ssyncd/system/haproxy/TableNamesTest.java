@@ -60,7 +60,9 @@ class TableNamesTest {
       member = cluster.daemons().member("lb1");
       Files.writeString(
           member.configFile(),
-          "\nssyncd.haproxy { tables = [shop, /bans], summed-tables = [/rates] }\n",
+          "\n"
+              + "ssyncd.haproxy { tables = [shop, /bans], summed-tables = [/rates],"
+              + " server-states = [shop] }\n",
           StandardOpenOption.APPEND);
       cluster.start();
       HaproxyProcess haproxy = cluster.haproxy(member);
@@ -87,9 +89,9 @@ class TableNamesTest {
               "write haproxy bans",
               "clear haproxy other/bans --yes",
               "purge --scope bans --address 192.0.2.7 --yes",
-              "history --scope bans 192.0.2.7",
+              "history --kind haproxy --scope bans 192.0.2.7",
               "find --kind haproxy --scope bans 192.0.2.7",
-              "watch --scope bans")) {
+              "watch --kind haproxy --scope bans")) {
         assertRefused(command, "the tables are /bans, /rates, shop");
       }
       assertRefused("show haproxy ssyncd/private", "haproxy.tables does not select it");
@@ -106,6 +108,7 @@ class TableNamesTest {
       cluster
           .daemons()
           .awaitThat("any name without HAProxy", () -> run("show haproxy typo").exitCode() == 0);
+      assertRefused("clear haproxy other/bans --yes", "another peers section");
     }
   }
 }

@@ -25,8 +25,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * Gives every request with a field {@code scope} the same rule for stick tables: HAProxy's own name
  * is accepted, and an unknown table is an error instead of an empty result.
+ *
+ * @param deletes whether the request deletes entries. It then affects overrides only if it names
+ *     their kind, and its table is never guessed.
  */
-public record StickTableArgument(SyncNode node, ControlHandler handler) implements ControlHandler {
+public record StickTableArgument(SyncNode node, boolean deletes, ControlHandler handler)
+    implements ControlHandler {
   private static final String SCOPE = "scope";
 
   @Override
@@ -44,6 +48,13 @@ public record StickTableArgument(SyncNode node, ControlHandler handler) implemen
       // With several kinds, the name may belong to a farm, a backend or a map.
       if (kinds.size() == 1 || names.isKnown(table)) {
         Optional<String> objection = names.findObjection(table);
+        if (deletes && !table.equals(given) && names.findOwnSection().isEmpty()) {
+          objection =
+              Optional.of(
+                  "may belong to another peers section, because HAProxy's admin socket is not"
+                      + " available on this host; use "
+                      + UntrustedText.quote(table));
+        }
         if (objection.isPresent()) {
           reply.sendError(
               ExitCode.REFUSED,
@@ -66,6 +77,7 @@ public record StickTableArgument(SyncNode node, ControlHandler handler) implemen
     return Stream.concat(
             node.wantedFeeds().stream().map(Feed::kind),
             node.table().counts().keySet().stream().map(Scope::kind))
+        .filter(kind -> !(deletes && kind.isOverride()))
         .map(Kind::word)
         .collect(Collectors.toSet());
   }
