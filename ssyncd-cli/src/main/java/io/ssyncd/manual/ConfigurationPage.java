@@ -29,8 +29,9 @@ public final class ConfigurationPage {
               + " does any change to a shared directory.",
           "`include \"FILE\"` reads a local file, relative to the including one. A file and its"
               + " includes together may have 1 MiB, 50,000 words, punctuation marks and lines,"
-              + " 1,000 includes and 1,000 substitutions, and may nest 50 levels deep. These limits"
-              + " and one on the growth through substitutions protect the running daemon at a"
+              + " 1,000 includes and 1,000 substitutions, and may nest 50 levels deep. A value may"
+              + " have 1,000 words, and one key about 250 lines with `+=` or 80 substitutions. All"
+              + " substitutions may expand to 16 MB. These limits protect the running daemon at a"
               + " reload.",
           "In key names, a word in capitals stands for a name that you choose. Write durations like"
               + " `500 ms`, `10 s`, `5 minutes` or `1 h`, and sizes like `160 MiB`. A duration"

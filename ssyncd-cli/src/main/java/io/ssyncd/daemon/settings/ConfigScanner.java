@@ -34,8 +34,8 @@ final class ConfigScanner {
    */
   record IncludeStatement(ConfigOrigin origin, @Nullable Definition parent) {}
 
-  /** An open bracket, with the definition whose value it belongs to. */
-  private record Bracket(boolean isList, @Nullable Definition owner) {}
+  /** An open bracket, with the definition whose value it continues after this many parts. */
+  private record Bracket(boolean isList, @Nullable Definition owner, int parts) {}
 
   private final SubstitutionEstimate substitutions;
   private int tokens;
@@ -101,7 +101,7 @@ final class ConfigScanner {
     FileScan(Path file, String text, @Nullable Definition parent) {
       this.file = file;
       this.text = text;
-      this.top = new Bracket(false, parent);
+      this.top = new Bracket(false, parent, 0);
     }
 
     List<IncludeStatement> run() {
@@ -135,7 +135,7 @@ final class ConfigScanner {
         case "{", "[" -> {
           endKey();
           Definition owner = owner();
-          brackets.push(new Bracket(token.equals("["), owner));
+          brackets.push(new Bracket(token.equals("["), owner, parts));
           requireDepth(origin(file, line), brackets.size() + Definition.depthOf(top.owner));
           current = null;
           parts = 0;
@@ -144,7 +144,8 @@ final class ConfigScanner {
           Bracket closed = brackets.poll();
           current = closed == null || bracket().isList ? null : closed.owner;
           key.setLength(0);
-          parts = 1;
+          parts = closed == null ? 0 : closed.parts;
+          countPart();
         }
         case ",", "\n" -> {
           // A value may start on the line after its key.
@@ -157,12 +158,16 @@ final class ConfigScanner {
       }
     }
 
-    private void acceptWord(String token) {
+    private void countPart() {
       if (++parts > MAX_PARTS_OF_A_VALUE) {
         throw new ConfigException.Parse(
             origin(file, line),
             "a key or value has more than " + MAX_PARTS_OF_A_VALUE + " words; put it in quotes");
       }
+    }
+
+    private void acceptWord(String token) {
+      countPart();
       if (token.startsWith("${")) {
         String path = token.replaceFirst("^\\$\\{\\s*\\??", "").replaceFirst("}$", "");
         substitutions.addReference(owner(), current, splitPath(path), origin(file, line));

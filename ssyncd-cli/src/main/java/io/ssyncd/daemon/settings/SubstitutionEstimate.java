@@ -4,6 +4,7 @@ import com.typesafe.config.ConfigException;
 import com.typesafe.config.ConfigOrigin;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -17,15 +18,22 @@ import org.jspecify.annotations.Nullable;
  * Estimates from above how much memory the substitutions of a configuration need, without resolving
  * them. Thirty lines such as {@code b = ${a}${a}} would otherwise fill any heap.
  *
- * <p>A substitution is assumed to copy every definition whose key contains the last word of its
- * path. That covers each way in which sections are merged, copied or included. Not thread-safe.
+ * <p>A substitution is assumed to copy every definition whose full path contains its path. That
+ * covers merged and included sections. If a section on its path may be a copy of another one, only
+ * the last word of the path is compared. Not thread-safe.
  */
 final class SubstitutionEstimate {
   static final int MAX_SUBSTITUTIONS = 1000;
   static final int MAX_MEGABYTES = 16;
 
-  /** The library needs cubic time to resolve the repeated definitions of one key. */
-  static final int MAX_SUBSTITUTIONS_OF_A_KEY = 250;
+  /**
+   * The library needs cubic time to resolve the repeated definitions of one key. All keys together
+   * may take as long as one key with this many appends.
+   */
+  static final int MAX_APPENDS = 250;
+
+  /** A substitution can merge sections, which takes as long as this many appends to a list. */
+  private static final int APPENDS_PER_SUBSTITUTION = 3;
 
   /** What a token costs beyond its text. */
   private static final int TOKEN_BYTES = 16;
@@ -44,11 +52,10 @@ final class SubstitutionEstimate {
       this.depth = key.size() + depthOf(parent);
     }
 
-    private String path() {
-      String prefix = parent == null ? "" : parent.path();
-      return key.isEmpty()
-          ? prefix
-          : (prefix.isEmpty() ? "" : prefix + ".") + String.join(".", key);
+    private List<String> path() {
+      List<String> path = parent == null ? new ArrayList<>() : parent.path();
+      path.addAll(key);
+      return path;
     }
 
     /** Returns the number of words in the definition's full path. */
@@ -58,18 +65,26 @@ final class SubstitutionEstimate {
   }
 
   /**
-   * @param name the last word of the path
    * @param replaced the definition whose own value it is a part of; null within a list
    * @param environmentBytes the size of the environment variable with that path
    */
   private record Reference(
-      String name, @Nullable Definition replaced, int environmentBytes, ConfigOrigin origin) {}
+      List<String> path,
+      @Nullable Definition replaced,
+      int environmentBytes,
+      ConfigOrigin origin) {}
 
   private final Map<String, List<Definition>> definitions = new HashMap<>();
   private final List<Reference> references = new ArrayList<>();
-  private final Map<String, Set<String>> reachableNames = new HashMap<>();
-  private final Map<String, Integer> referencesByPath = new HashMap<>();
-  private final Map<String, Double> sizes = new HashMap<>();
+  private final Map<List<String>, Integer> appendsByPath = new HashMap<>();
+
+  /** The last words of the keys whose values have a substitution, and so may be copied sections. */
+  private final Set<String> copiedKeys = new HashSet<>();
+
+  // These caches are filled after the last file. A name is a result of nameOf.
+  private final Map<List<String>, List<Definition>> definitionsByName = new HashMap<>();
+  private final Map<List<String>, Set<List<String>>> reachableNames = new HashMap<>();
+  private final Map<List<String>, Double> sizes = new HashMap<>();
 
   Definition define(List<String> key, @Nullable Definition parent) {
     Definition definition = new Definition(key, parent);
@@ -89,7 +104,7 @@ final class SubstitutionEstimate {
   /** Counts the substitution that {@code +=} implies. */
   void addAppend(@Nullable Definition definition, ConfigOrigin origin) {
     if (definition != null) {
-      addReference(definition, definition, definition.key, origin);
+      addReference(definition, definition, definition.key, 1, origin);
     }
   }
 
@@ -98,21 +113,32 @@ final class SubstitutionEstimate {
       @Nullable Definition replaced,
       List<String> path,
       ConfigOrigin origin) {
+    addReference(owner, replaced, path, APPENDS_PER_SUBSTITUTION, origin);
+  }
+
+  private void addReference(
+      @Nullable Definition owner,
+      @Nullable Definition replaced,
+      List<String> path,
+      int appends,
+      ConfigOrigin origin) {
     if (references.size() == MAX_SUBSTITUTIONS) {
       throw new ConfigException.Parse(
           origin, "the configuration exceeds the limit of " + MAX_SUBSTITUTIONS + " substitutions");
     }
-    if (replaced != null
-        && referencesByPath.merge(replaced.path(), 1, Integer::sum) > MAX_SUBSTITUTIONS_OF_A_KEY) {
-      throw new ConfigException.Parse(
-          origin,
-          "one key has more than "
-              + MAX_SUBSTITUTIONS_OF_A_KEY
-              + " substitutions or lines with +=; write its value as one list");
+    if (replaced != null) {
+      copiedKeys.addAll(lastWord(replaced.key));
+      appendsByPath.merge(replaced.path(), appends, Integer::sum);
+      if (appendsByPath.values().stream().mapToDouble(n -> Math.pow(n, 3)).sum()
+          > Math.pow(MAX_APPENDS, 3)) {
+        throw new ConfigException.Parse(
+            origin,
+            "this key has too many substitutions or lines with +=; write its value as one list or"
+                + " section");
+      }
     }
     String variable = System.getenv().getOrDefault(String.join(".", path).replace('\0', ' '), "");
-    Reference reference =
-        new Reference(path.get(path.size() - 1), replaced, variable.length(), origin);
+    Reference reference = new Reference(path, replaced, variable.length(), origin);
     references.add(reference);
     for (Definition each = owner; each != null; each = each.parent) {
       each.references.add(reference);
@@ -123,7 +149,7 @@ final class SubstitutionEstimate {
   void requireWithinLimit() {
     double total = 0;
     for (Reference reference : references) {
-      total += reference.environmentBytes + sizeOf(reference.name);
+      total += reference.environmentBytes + sizeOf(nameOf(reference));
       if (total > MAX_MEGABYTES * 1e6) {
         throw new ConfigException.Parse(
             reference.origin,
@@ -139,52 +165,73 @@ final class SubstitutionEstimate {
    * Each definition in the cycle multiplies its size by the number of copies that it makes. The
    * earlier value survives as one more copy, unless the definition replaces it.
    */
-  private double sizeOf(String name) {
+  private double sizeOf(List<String> name) {
     Double known = sizes.get(name);
     if (known != null) {
       return known;
     }
-    Set<String> cycle = new HashSet<>(reachableFrom(name));
+    Set<List<String>> cycle = new HashSet<>(reachableFrom(name));
     cycle.removeIf(other -> !reachableFrom(other).contains(name));
     double bytes = 0;
     double factor = 1;
-    for (String member : cycle) {
-      for (Definition definition : definitions.getOrDefault(member, List.of())) {
+    for (List<String> member : cycle) {
+      for (Definition definition : definitionsOf(member)) {
         bytes += definition.bytes;
         int copies = 0;
         boolean replaces = false;
         for (Reference reference : definition.references) {
           bytes += reference.environmentBytes;
-          if (cycle.contains(reference.name)) {
+          if (cycle.contains(nameOf(reference))) {
             copies++;
             replaces |=
                 Objects.equals(reference.replaced, definition)
-                    && member.equals(definition.key.get(definition.key.size() - 1));
+                    && lastWord(member).equals(lastWord(definition.key));
           } else {
-            bytes += sizeOf(reference.name);
+            bytes += sizeOf(nameOf(reference));
           }
         }
         factor *= replaces ? copies : copies + 1;
       }
     }
-    for (String member : cycle) {
+    for (List<String> member : cycle) {
       sizes.put(member, bytes * factor);
     }
     return bytes * factor;
   }
 
+  /** Returns the words by which the reference's definitions are found. */
+  private List<String> nameOf(Reference reference) {
+    List<String> path = reference.path;
+    return Collections.disjoint(copiedKeys, path.subList(0, path.size() - 1))
+        ? path
+        : lastWord(path);
+  }
+
+  private static List<String> lastWord(List<String> path) {
+    return path.subList(Math.max(0, path.size() - 1), path.size());
+  }
+
+  private List<Definition> definitionsOf(List<String> name) {
+    return definitionsByName.computeIfAbsent(
+        name,
+        same ->
+            definitions.getOrDefault(name.get(name.size() - 1), List.of()).stream()
+                .filter(definition -> Collections.indexOfSubList(definition.path(), name) >= 0)
+                .toList());
+  }
+
   /** Returns the name itself, and all that its definitions use directly or indirectly. */
-  private Set<String> reachableFrom(String name) {
+  private Set<List<String>> reachableFrom(List<String> name) {
     return reachableNames.computeIfAbsent(
         name,
         start -> {
-          Set<String> found = new HashSet<>(Set.of(start));
-          Deque<String> pending = new ArrayDeque<>(found);
+          Set<List<String>> found = new HashSet<>(Set.of(start));
+          Deque<List<String>> pending = new ArrayDeque<>(found);
           while (!pending.isEmpty()) {
-            for (Definition definition : definitions.getOrDefault(pending.pop(), List.of())) {
+            for (Definition definition : definitionsOf(pending.pop())) {
               for (Reference reference : definition.references) {
-                if (found.add(reference.name)) {
-                  pending.push(reference.name);
+                if (found.add(nameOf(reference))) {
+                  pending.push(nameOf(reference));
                 }
               }
             }

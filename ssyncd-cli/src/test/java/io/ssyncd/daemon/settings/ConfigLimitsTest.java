@@ -118,6 +118,7 @@ class ConfigLimitsTest {
           properties | a      | .a   | nested more than
           conf       | a = [  | 1,   | words, punctuation marks and lines
           conf       | a =    | "x"  | more than 1000 words
+          conf       | a =    | {k:1}| more than 1000 words
           conf       | a = [  | ${b},| 1000 substitutions
           """)
   void refusesRepetition(String extension, String start, String unit, String message)
@@ -140,6 +141,8 @@ class ConfigLimitsTest {
           v = [x]         | v += ${v}
           v0.t = x        | vN.t = ${vP.t}${vP.t}
           v0.t = x        | vN.t.a = ${vP.t}, vN.t.b = ${vP.t}
+          v0.t = x        | wN = ${vP}, vN.t = ${wN.t}${wN.t}
+          v0.a.t = x      | wN = ${vP}, vN { a.t = ${wN.a.t}${wN.a.t} }
           v0 = x          | vN = ${wN}${wN}, wN = ${vP}
           """)
   void refusesSubstitutionsThatMultiply(String first, String line) throws Exception {
@@ -161,7 +164,19 @@ class ConfigLimitsTest {
 
   @Test
   void refusesEndlessAppendsToOneKey() {
-    assertRefused("a { b += 1 }\na.b += 2\n".repeat(400), "ssyncd.conf:251: one key has more than");
+    assertRefused("a { b += 1 }\na.b += 2\n".repeat(400), "ssyncd.conf:251: this key has too many");
+    assertRefused(lines(240, i -> "a = ${?a} { k" + i + " = 1 }"), "this key has too many");
+    assertRefused(lines(800, i -> "list" + i % 4 + " += 1"), "this key has too many");
+  }
+
+  @Test
+  void acceptsManyKeysOfOneNameThatCombineTheSameLists() throws Exception {
+    String text =
+        "sets { php.exclude = [a], images.exclude = [b] }\n"
+            + lines(
+                100, i -> "sets.s" + i + ".exclude = ${sets.php.exclude} ${sets.images.exclude}");
+
+    assertThat(load(text).getStringList("sets.s100.exclude")).containsExactly("a", "b");
   }
 
   @Test
