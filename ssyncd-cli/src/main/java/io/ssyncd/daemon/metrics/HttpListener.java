@@ -8,8 +8,8 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.util.Map;
-import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -22,7 +22,12 @@ import org.jspecify.annotations.Nullable;
  * {@link HttpExchange#close} both swallow the failure, so this class notes it and throws it again.
  */
 final class HttpListener implements AutoCloseable {
-  private static final int MAX_QUEUED_REQUESTS = 100;
+  /**
+   * A request holds a thread from its first byte. None is queued, so stalled clients cannot delay a
+   * health check. A further request loses its connection at once.
+   */
+  private static final int MAX_THREADS = 256;
+
   private static final int BACKLOG = 128;
 
   static {
@@ -40,18 +45,16 @@ final class HttpListener implements AutoCloseable {
   /**
    * @param handlers each handler serves the paths that start with its key
    */
-  HttpListener(InetSocketAddress address, int threads, Map<String, HttpHandler> handlers)
-      throws IOException {
+  HttpListener(InetSocketAddress address, Map<String, HttpHandler> handlers) throws IOException {
     server = HttpServer.create(address, BACKLOG);
     executor =
         new ThreadPoolExecutor(
-            threads,
-            threads,
+            0,
+            MAX_THREADS,
             1,
             TimeUnit.MINUTES,
-            new ArrayBlockingQueue<>(MAX_QUEUED_REQUESTS),
+            new SynchronousQueue<>(),
             Threads.daemonFactory("metrics"));
-    executor.allowCoreThreadTimeOut(true);
     server.setExecutor(executor);
     handlers.forEach(
         (path, handler) -> server.createContext(path, exchange -> serve(handler, exchange)));

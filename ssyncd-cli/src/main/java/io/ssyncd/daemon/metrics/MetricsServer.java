@@ -29,12 +29,6 @@ import org.slf4j.LoggerFactory;
 public final class MetricsServer implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(MetricsServer.class);
 
-  /**
-   * The HTTP server has two more threads than the status page may occupy, so that stalled browsers
-   * cannot block Prometheus scrapes.
-   */
-  private static final int THREADS = StatusPage.MAX_CONCURRENT_REQUESTS + 2;
-
   private final RepeatedFailure abandonedScrapes = new RepeatedFailure();
   private final HttpListener server;
   private final StatusPage page;
@@ -80,7 +74,6 @@ public final class MetricsServer implements AutoCloseable {
     this.server =
         new HttpListener(
             listen,
-            THREADS,
             Map.of("/metrics", metrics, "/-/healthy", new HealthyHandler(), "/", otherPaths));
     this.page = page;
     page.startRecordingChartSamples();

@@ -31,7 +31,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
    * The number of HTTP requests that are handled at once. Further requests receive HTTP 503, and
    * the browser retries.
    */
-  public static final int MAX_CONCURRENT_REQUESTS = 8;
+  private static final int MAX_CONCURRENT_REQUESTS = 8;
 
   private static final Logger log = LoggerFactory.getLogger(StatusPage.class);
   private static final Duration CACHE_TTL = Duration.ofSeconds(1);

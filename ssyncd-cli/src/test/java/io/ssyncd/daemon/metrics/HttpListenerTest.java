@@ -21,6 +21,7 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -78,7 +79,7 @@ class HttpListenerTest {
             abandoned.acquireUninterruptibly();
             handler.handle(exchange);
           };
-      try (HttpListener listener = new HttpListener(ANY_PORT, 2, Map.of("/", late))) {
+      try (HttpListener listener = new HttpListener(ANY_PORT, Map.of("/", late))) {
         for (String encoding : new String[] {"identity", "gzip"}) {
           for (boolean reset : new boolean[] {true, false}) {
             Path served;
@@ -105,11 +106,33 @@ class HttpListenerTest {
   @Test
   @Tag("commands")
   void disconnectsAClientThatNeverFinishesItsRequest() throws IOException {
-    try (HttpListener listener = new HttpListener(ANY_PORT, 1, Map.of("/", new HealthyHandler()));
+    try (HttpListener listener = new HttpListener(ANY_PORT, Map.of("/", new HealthyHandler()));
         Socket client = new Socket(ANY_PORT.getAddress(), listener.port())) {
       client.setSoTimeout(40_000);
       client.getOutputStream().write("GET / HTTP/1.1\r\n".getBytes(US_ASCII));
       assertThat(client.getInputStream().read()).isEqualTo(-1);
+    }
+  }
+
+  @Test
+  void respondsWhileOtherClientsStall() throws IOException {
+    List<Socket> clients = new ArrayList<>();
+    try (HttpListener listener = new HttpListener(ANY_PORT, Map.of("/", new HealthyHandler()))) {
+      for (int i = 0; i < 50; i++) {
+        clients.add(new Socket(ANY_PORT.getAddress(), listener.port()));
+        clients.get(i).getOutputStream().write("GET / HTTP/1.1\r\n".getBytes(US_ASCII));
+      }
+      // Each client is served while all earlier ones are still connected and stalled.
+      for (int i = clients.size() - 1; i >= 0; i--) {
+        clients.get(i).getOutputStream().write("\r\n".getBytes(US_ASCII));
+        assertThat(clients.get(i).getInputStream().readNBytes(12))
+            .asString(US_ASCII)
+            .isEqualTo("HTTP/1.1 200");
+      }
+    } finally {
+      for (Socket client : clients) {
+        client.close();
+      }
     }
   }
 
