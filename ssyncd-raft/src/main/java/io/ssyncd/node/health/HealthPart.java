@@ -40,6 +40,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -53,8 +54,6 @@ import org.jspecify.annotations.Nullable;
  * thread, and the other methods are thread-safe.
  */
 public final class HealthPart implements Health {
-  private static final Kind ACTIVE_ACTIVE_KIND =
-      Lists.filter(List.of(Kind.values()), Kind::supportsActiveActive).get(0);
 
   /**
    * The maximum age of the computed readiness. An older value means that the node thread is
@@ -300,23 +299,30 @@ public final class HealthPart implements Health {
 
   private void trackState(MemberReadiness own, long nowNanos) {
     LogStatus log = context.raft().status();
-    Readiness.Impact proxy = own.readinessFor(ACTIVE_ACTIVE_KIND.word()).impact();
+    List<Readiness.Impact> proxy =
+        Arrays.stream(Kind.values())
+            .filter(Kind::supportsActiveActive)
+            .map(kind -> own.readinessFor(kind.word()).impact())
+            .toList();
     boolean hasState =
         (hadStateAtStart || cluster.replica().isCaughtUp())
             && context.raft().replicaState() != ReplicaState.REMOVED;
     boolean inSync =
         replication.mayExchangeRecords()
             && log.appliedIndex() >= log.commitIndex()
-            && proxy != Readiness.Impact.DELAY
+            && !proxy.contains(Readiness.Impact.DELAY)
             && !Lists.any(feeds.allFeeds(), HealthPart::isUnwrittenHaproxy);
     state.update(
         new StateTracker.Facts(
-            hasState, log.quorum(), proxy == Readiness.Impact.OUTAGE || isRefilling(), inSync),
+            hasState,
+            log.quorum(),
+            proxy.contains(Readiness.Impact.OUTAGE) || isRefilling(),
+            inSync),
         nowNanos);
   }
 
   private static boolean isUnwrittenHaproxy(LocalFeed local) {
-    return local.feed().kind() == ACTIVE_ACTIVE_KIND && local.isProxyEmptyAfterRestart();
+    return local.feed().kind().supportsActiveActive() && local.isProxyEmptyAfterRestart();
   }
 
   public void stopProbes() {

@@ -2,7 +2,6 @@ package io.ssyncd.node.ingest;
 
 import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -15,10 +14,10 @@ import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,7 +34,15 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the ingest thread, except for {@link #hasExcess}.
  */
 final class StickTableBounds {
-  static final Kind KIND = Lists.filter(List.of(Kind.values()), Kind::evictsWhenFull).get(0);
+  /** The common limit is that of one kind, so a second one would need an instance of its own. */
+  static final Kind KIND =
+      Stream.of(Kind.values())
+          .filter(Kind::evictsWhenFull)
+          .reduce(
+              (one, other) -> {
+                throw new AssertionError("Both " + one + " and " + other + " evict.");
+              })
+          .orElseThrow();
 
   /** Leaves most of a batch to the clients' changes. */
   private static final int MAX_EXCESS_PER_BATCH = EntryCodec.MAX_MUTATIONS / 16;
