@@ -59,6 +59,11 @@ final class DaemonUnit {
     return !works() && loopLifetimes == null;
   }
 
+  /** Returns the latest process, which may have exited. */
+  Process process() {
+    return Objects.requireNonNull(process);
+  }
+
   void inject(DaemonFault injected, long seed) {
     fault = injected;
     switch (injected) {

@@ -148,9 +148,17 @@ final class Machine {
   }
 
   String showTable() throws IOException {
+    return command("show table shop");
+  }
+
+  boolean hasSession(String cookie) throws IOException {
+    return command("show table shop key " + cookie).contains(" key=");
+  }
+
+  private String command(String line) throws IOException {
     try (SocketChannel admin =
         SocketChannel.open(UnixDomainSocketAddress.of(path("/run/haproxy/admin.sock")))) {
-      admin.write(StandardCharsets.US_ASCII.encode("show table shop\n"));
+      admin.write(StandardCharsets.US_ASCII.encode(line + "\n"));
       return new String(Channels.newInputStream(admin).readAllBytes(), StandardCharsets.US_ASCII);
     }
   }

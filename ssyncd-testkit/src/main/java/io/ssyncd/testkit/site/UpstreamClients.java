@@ -13,20 +13,36 @@ import java.util.Random;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.FutureTask;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The clients of an {@link UpstreamSite}. New clients arrive continuously, and each returns once. A
- * fixed group of established clients keeps returning. Thread-safe.
+ * The clients of an {@link UpstreamSite}. New clients arrive continuously and return, and a fixed
+ * group of established clients keeps returning. Thread-safe.
+ *
+ * <p>A client that overtakes its entry moves without any fault. On a busy host, an entry can take
+ * over a second, above all while the leader changes. A new client therefore returns only after its
+ * entry has reached the balancers whose daemons are in service, and that delay is measured
+ * separately. A move then shows that a balancer served without its daemon, or before the daemon had
+ * caught up.
  */
 final class UpstreamClients implements AutoCloseable {
   private static final int ESTABLISHED = 30;
   private static final long PAUSE_MS = 30;
 
-  /** Long enough for a busy host to replicate the entry, and shorter than a daemon's restart. */
+  /** Counts from the entry's replication, and is shorter than a daemon's restart. */
   private static final long RETURN_MS = 1_000;
+
+  /** The clients of about ten seconds, which includes those that a restarted daemon has missed. */
+  private static final int RECENT = 300;
+
+  /** A client does not wait longer for its entry. */
+  static final long MAX_DELAY_MS = 5_000;
+
+  private static final long LOGGED_DELAY_MS = 300;
 
   private static final int TIMEOUT_MS = 10_000;
   private static final Pattern RESPONSE =
@@ -34,14 +50,26 @@ final class UpstreamClients implements AutoCloseable {
 
   /** What the clients have seen since {@link #begin}. */
   record Result(
-      int requests, int failed, int movedNew, int movedEstablished, Set<String> balancers) {}
+      int requests,
+      int failed,
+      int movedNew,
+      int movedEstablished,
+      long longestDelayMs,
+      Set<String> balancers) {}
 
-  private record Client(String cookie, String server, long arrivedMs) {}
+  /** One request of a client, and who served it. */
+  private record Visit(String cookie, String server, String balancer, long atMs) {}
 
+  private record Replicated(Visit first, long atMs) {}
+
+  private final BiFunction<String, String, List<Machine>> awaitingEntry;
+  private final Consumer<String> log;
   private final FutureTask<Void> task = new FutureTask<>(this::run);
   private final Random random = new Random(1);
-  private final List<Client> established = new ArrayList<>();
-  private final Deque<Client> returning = new ArrayDeque<>();
+  private final List<Visit> established = new ArrayList<>();
+  private final Deque<Visit> replicating = new ArrayDeque<>();
+  private final Deque<Replicated> returning = new ArrayDeque<>();
+  private final List<Visit> recent = new ArrayList<>();
   private final Set<String> balancers = new TreeSet<>();
   private boolean running;
   private volatile boolean closed;
@@ -50,6 +78,15 @@ final class UpstreamClients implements AutoCloseable {
   private int failed;
   private int movedNew;
   private int movedEstablished;
+  private long longestDelayMs;
+
+  /**
+   * @param awaitingEntry given a cookie and its first balancer, returns the balancers to wait for
+   */
+  UpstreamClients(BiFunction<String, String, List<Machine>> awaitingEntry, Consumer<String> log) {
+    this.awaitingEntry = awaitingEntry;
+    this.log = log;
+  }
 
   void start(NetworkNamespace namespace) throws IOException, InterruptedException {
     // A thread inherits the network namespace of the thread that starts it.
@@ -66,11 +103,14 @@ final class UpstreamClients implements AutoCloseable {
   void begin() throws IOException, InterruptedException {
     synchronized (this) {
       established.clear();
+      replicating.clear();
       returning.clear();
+      recent.clear();
       requests = 0;
       failed = 0;
       movedNew = 0;
       movedEstablished = 0;
+      longestDelayMs = 0;
       running = true;
     }
     Site.await("the first clients have returned", this::areEstablished);
@@ -97,7 +137,8 @@ final class UpstreamClients implements AutoCloseable {
   }
 
   private synchronized Result result() {
-    return new Result(requests, failed, movedNew, movedEstablished, Set.copyOf(balancers));
+    return new Result(
+        requests, failed, movedNew, movedEstablished, longestDelayMs, Set.copyOf(balancers));
   }
 
   private @Nullable Void run() throws InterruptedException {
@@ -112,17 +153,17 @@ final class UpstreamClients implements AutoCloseable {
     if (!running) {
       return;
     }
-    String cookie = "c" + ++sessions;
-    String server = request(cookie);
-    if (server != null) {
-      returning.add(new Client(cookie, server, Traffic.nowMs()));
+    noteReplicatedEntries();
+    Visit arrival = request("c" + ++sessions);
+    if (arrival != null) {
+      replicating.add(arrival);
     }
-    while (!returning.isEmpty() && Traffic.nowMs() - returning.element().arrivedMs() >= RETURN_MS) {
-      Client client = returning.remove();
-      if (hasMoved(client)) {
+    while (!returning.isEmpty() && Traffic.nowMs() - returning.element().atMs() >= RETURN_MS) {
+      Visit first = returning.remove().first();
+      if (hasMoved(first)) {
         movedNew++;
-      } else if (established.size() < ESTABLISHED) {
-        established.add(client);
+      } else {
+        (established.size() < ESTABLISHED ? established : recent).add(first);
       }
     }
     if (!established.isEmpty() && hasMoved(established.get(random.nextInt(established.size())))) {
@@ -130,17 +171,52 @@ final class UpstreamClients implements AutoCloseable {
     }
     // In a fixed order, round robin could give every client its old balancer and server.
     if (random.nextBoolean()) {
-      String unused = request("c" + ++sessions);
+      Visit unused = request("c" + ++sessions);
+    }
+    if (recent.size() > RECENT && hasMoved(recent.remove(random.nextInt(recent.size())))) {
+      movedNew++;
     }
   }
 
-  private boolean hasMoved(Client client) {
-    String server = request(client.cookie());
-    return server != null && !server.equals(client.server());
+  private void noteReplicatedEntries() {
+    while (!replicating.isEmpty()) {
+      Visit first = replicating.element();
+      long ageMs = Traffic.nowMs() - first.atMs();
+      List<Machine> lacking = awaitingEntry.apply(first.cookie(), first.balancer());
+      if (!lacking.isEmpty()) {
+        longestDelayMs = Math.max(longestDelayMs, ageMs);
+        if (ageMs >= LOGGED_DELAY_MS) {
+          log.accept(
+              "the entry of %s from %s has not reached %s after %d ms"
+                  .formatted(first.cookie(), first.balancer(), lacking, ageMs));
+        }
+        if (ageMs < MAX_DELAY_MS) {
+          return;
+        }
+      }
+      returning.add(new Replicated(replicating.remove(), Traffic.nowMs()));
+    }
   }
 
-  /** Returns the server, or null after a failure. Many source addresses avoid the rate limit. */
-  private @Nullable String request(String cookie) {
+  private boolean hasMoved(Visit first) {
+    Visit next = request(first.cookie());
+    if (next == null || next.server().equals(first.server())) {
+      return false;
+    }
+    log.accept(
+        "the client %s moves from %s on %s to %s on %s, %d ms after its first request"
+            .formatted(
+                first.cookie(),
+                first.server(),
+                first.balancer(),
+                next.server(),
+                next.balancer(),
+                next.atMs() - first.atMs()));
+    return true;
+  }
+
+  /** Returns null after a failure. Many source addresses avoid the rate limit. */
+  private @Nullable Visit request(String cookie) {
     requests++;
     try (Socket socket = new Socket()) {
       socket.setSoTimeout(TIMEOUT_MS);
@@ -151,13 +227,16 @@ final class UpstreamClients implements AutoCloseable {
       byte[] bytes = socket.getInputStream().readAllBytes();
       Matcher response = RESPONSE.matcher(new String(bytes, StandardCharsets.US_ASCII));
       if (response.matches()) {
-        balancers.add("lb" + response.group(2));
-        return response.group(1);
+        Visit visit =
+            new Visit(cookie, response.group(1), "lb" + response.group(2), Traffic.nowMs());
+        balancers.add(visit.balancer());
+        return visit;
       }
-      failed++;
-    } catch (IOException refusedOrReset) {
-      failed++;
+      log.accept("the request of " + cookie + " receives no valid response");
+    } catch (IOException e) {
+      log.accept("the request of " + cookie + " fails: " + e);
     }
+    failed++;
     return null;
   }
 

@@ -32,10 +32,19 @@ public final class UpstreamDrill {
   private static final int UNAVAILABLE = 69;
 
   /** About five seconds of traffic, which is longer than any withdrawal takes. */
-  private static final int WHILE = 500;
+  private static final int WHILE = 600;
 
   /** The wait of an unfilled HAProxy, and the upstream balancer's checks on a busy host. */
   private static final Duration MAX_EMPTY_WAIT = Duration.ofSeconds(70);
+
+  /** Lets only the upstream balancer reach the health check. */
+  private static final String BLOCK_RANKS =
+      """
+      nft 'add table ip ranks
+        add chain ip ranks input { type filter hook input priority 0; }
+        add rule ip ranks input ip saddr != %s tcp dport 8404 drop'
+      """
+          .formatted(UpstreamSite.ADDRESS);
 
   /** The documented losses of a scenario. Each includes the previous ones. */
   private enum Loss {
@@ -48,7 +57,10 @@ public final class UpstreamDrill {
     ROLLING_RESTART(Loss.NONE),
     PROXY_STARTS_FIRST(Loss.NONE),
     PROXIES_RELOAD(Loss.NONE),
+    PROXIES_RELOAD_DURING_RESTART(Loss.NONE),
     MAINTENANCE_WITHOUT_DAEMON(Loss.NONE),
+    DAEMON_DIES_WHILE_STOPPING(Loss.NEW_CLIENTS_MOVE),
+    RANKS_ARE_FIREWALLED(Loss.NEW_CLIENTS_MOVE),
     ONE_DAEMON_DIES(Loss.NEW_CLIENTS_MOVE),
     ALL_DAEMONS_STOP(Loss.NEW_CLIENTS_MOVE),
     ALL_DAEMONS_DIE(Loss.NEW_CLIENTS_MOVE),
@@ -132,6 +144,11 @@ public final class UpstreamDrill {
         UpstreamDrill drill = new UpstreamDrill(site, log);
         if (earlier != null) {
           passed = drill.check("upgrade", Loss.NONE, () -> drill.upgrade(tested));
+          passed &=
+              drill.check(
+                  "earlier-haproxy-files",
+                  Loss.NEW_CLIENTS_MOVE,
+                  () -> drill.useEarlierHaproxyFiles(earlier, tested));
         }
         for (Case each : cases) {
           passed &= drill.check(each.toString(), each.loss, () -> drill.play(each));
@@ -156,19 +173,23 @@ public final class UpstreamDrill {
     site.clients.awaitRequests(WHILE / 2);
     UpstreamClients.Result result = site.clients.end();
     require(loss != Loss.NONE || result.movedNew() == 0, "New clients moved.");
+    require(
+        loss != Loss.NONE || result.longestDelayMs() < UpstreamClients.MAX_DELAY_MS,
+        "The replication stalled.");
     if (loss != Loss.EVERYTHING) {
       require(result.failed() == 0, "Requests failed.");
       require(result.movedEstablished() == 0, "Established clients moved.");
     }
     System.out.printf(
-        "%s %s: %d of %d requests failed, %d new and %d established clients moved, longest stop %d"
-            + " ms, %d s%n",
+        "%s %s: %d of %d requests failed, %d new and %d established clients moved, slowest entry %d"
+            + " ms, longest stop %d ms, %d s%n",
         problems.isEmpty() ? "ok    " : "FAILED",
         name,
         result.failed(),
         result.requests(),
         result.movedNew(),
         result.movedEstablished(),
+        result.longestDelayMs(),
         longestStopMs,
         (Traffic.nowMs() - startMs) / 1000);
     problems.forEach(problem -> System.out.println("  " + problem));
@@ -197,8 +218,33 @@ public final class UpstreamDrill {
         requireServing("lb2", "lb3");
       }
       case PROXIES_RELOAD -> {
-        site.hosts.forEach(UpstreamDrill::reloadProxy);
+        site.hosts.forEach(this::reloadProxy);
         requireServing("lb1", "lb2", "lb3");
+      }
+      case PROXIES_RELOAD_DURING_RESTART -> {
+        beginToStopDaemon(first);
+        site.hosts.forEach(this::reloadProxy);
+        site.awaitWithdrawal(first);
+        site.hosts.forEach(this::reloadProxy);
+        stopDaemon(first);
+        site.hosts.forEach(this::reloadProxy);
+        requireServing("lb2", "lb3");
+        site.daemon(first).repair();
+        site.daemon(first).awaitListening();
+        site.hosts.forEach(this::reloadProxy);
+      }
+      case DAEMON_DIES_WHILE_STOPPING -> {
+        beginToStopDaemon(first);
+        site.daemon(first).inject(DaemonFault.KILLED, 0);
+        site.awaitWithdrawal(first);
+        site.clients.awaitRequests(WHILE / 10);
+        requireServing("lb2", "lb3");
+      }
+      case RANKS_ARE_FIREWALLED -> {
+        Tasks.forAll(site.hosts, host -> host.shell(BLOCK_RANKS));
+        Tasks.forAll(site.hosts, host -> site.daemon(host).inject(DaemonFault.KILLED, 0));
+        requireAllToServe();
+        Tasks.forAll(site.hosts, host -> host.shell("nft delete table ip ranks"));
       }
       case MAINTENANCE_WITHOUT_DAEMON -> {
         enterMaintenance(first);
@@ -238,34 +284,40 @@ public final class UpstreamDrill {
     }
   }
 
-  /**
-   * Follows the changelog's upgrade steps on the first host. The others get the daemon before
-   * haproxy.cfg, so that each release's daemon runs with the other's configuration.
-   */
+  /** Follows the changelog's upgrade steps. */
   private void upgrade(UnpackedDistribution tested) throws IOException, InterruptedException {
-    Machine first = site.hosts.get(0);
-    site.installHaproxyFiles(first, tested);
-    reloadProxy(first);
-    requireServing("lb1", "lb2", "lb3");
-    enterMaintenance(first);
-    stopDaemon(first);
-    site.installDaemon(first, tested);
-    leaveMaintenance(first);
-    for (Machine host : site.hosts.subList(1, site.hosts.size())) {
-      site.repair();
-      // The earlier haproxy.cfg passes the check without a daemon, so HAProxy must stop too.
+    installHaproxyFiles(tested);
+    for (Machine host : site.hosts) {
       enterMaintenance(host);
-      host.killProxy();
       stopDaemon(host);
       site.installDaemon(host, tested);
-      site.daemon(host).repair();
-      Site.await("the daemon of " + host + " responds", () -> host.listensOn(7780));
-      host.startProxy();
       leaveMaintenance(host);
       site.repair();
-      site.installHaproxyFiles(host, tested);
-      reloadProxy(host);
     }
+  }
+
+  /** The earlier check passes without a daemon, and still follows maintenance mode. */
+  private void useEarlierHaproxyFiles(UnpackedDistribution earlier, UnpackedDistribution tested)
+      throws IOException, InterruptedException {
+    Machine first = site.hosts.get(0);
+    installHaproxyFiles(earlier);
+    enterMaintenance(first);
+    leaveMaintenance(first);
+    site.repair();
+    stopDaemon(first);
+    requireServing("lb1", "lb2", "lb3");
+    site.repair();
+    installHaproxyFiles(tested);
+  }
+
+  private void installHaproxyFiles(UnpackedDistribution release)
+      throws IOException, InterruptedException {
+    for (Machine host : site.hosts) {
+      site.installHaproxyFiles(host, release);
+      reloadProxy(host);
+      site.clients.awaitRequests(WHILE / 5);
+    }
+    requireServing("lb1", "lb2", "lb3");
   }
 
   private void stopDaemon(Machine host) {
@@ -277,7 +329,15 @@ public final class UpstreamDrill {
     }
   }
 
-  private static void reloadProxy(Machine host) {
+  private void beginToStopDaemon(Machine host) throws IOException, InterruptedException {
+    log.accept("the daemon begins to stop on " + host);
+    site.daemon(host).process().destroy();
+    site.clients.awaitRequests(WHILE / 10);
+    require(site.daemon(host).process().isAlive(), "The daemon did not wait for its withdrawal.");
+  }
+
+  private void reloadProxy(Machine host) {
+    log.accept("HAProxy reloads on " + host);
     host.shell("kill -USR2 $(cat /run/haproxy.pid)");
   }
 

@@ -13,6 +13,8 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
@@ -39,8 +41,12 @@ final class UpstreamSite implements AutoCloseable {
       """;
 
   final List<Machine> hosts = new CopyOnWriteArrayList<>();
-  final UpstreamClients clients = new UpstreamClients();
+  final UpstreamClients clients;
   private final List<DaemonUnit> daemons = new CopyOnWriteArrayList<>();
+
+  /** Each host's daemon at the time when the host last returned to service. */
+  private final Map<String, Process> admitted = new ConcurrentHashMap<>();
+
   private final List<NetworkNamespace> namespaces = new ArrayList<>();
   private final Path directory;
   private final UnpackedDistribution distribution;
@@ -54,6 +60,7 @@ final class UpstreamSite implements AutoCloseable {
     this.directory = directory;
     this.distribution = distribution;
     this.log = log;
+    clients = new UpstreamClients(this::awaitingEntry, log);
     servers = new HaproxyProcess(directory.resolve("servers"));
     upstream = new HaproxyProcess(directory.resolve("upstream"));
   }
@@ -126,7 +133,7 @@ final class UpstreamSite implements AutoCloseable {
 
   void installHaproxyFiles(Machine host, UnpackedDistribution release) throws IOException {
     String config = Files.readString(examples(release).resolve("haproxy-active.cfg"));
-    config = replace(config, "log /dev/log local0", "log stderr local0 notice");
+    config = replace(config, "log /dev/log local0", "log stderr local0 notice\n    nbthread 4");
     write(host, "haproxy/haproxy.cfg", replace(config, "# tcp-request", "tcp-request"));
     String script = Files.readString(examples(release).resolve("ssyncd-wait.lua"));
     write(host, "haproxy/ssyncd-wait.lua", script);
@@ -170,13 +177,42 @@ final class UpstreamSite implements AutoCloseable {
   /** Starts the missing daemons, and waits until all balancers are healthy and receive clients. */
   void repair() throws IOException, InterruptedException {
     Tasks.forAll(daemons, DaemonUnit::repair);
-    for (Machine host : hosts) {
-      Site.await(host + " receives clients", () -> receivesClients(host));
-    }
-    Tasks.forAll(daemons, DaemonUnit::awaitListening);
+    Tasks.forAll(hosts, this::awaitAdmission);
     Site.await("the cluster is healthy", () -> ctl(hosts.get(0), "status").exitCode() == 0);
     for (Machine host : hosts) {
       Site.await(host + " receives clients", () -> receivesClients(host));
+    }
+  }
+
+  private void awaitAdmission(Machine host) throws IOException, InterruptedException {
+    daemon(host).awaitListening();
+    Site.await(host + " receives clients", () -> receivesClients(host));
+    Process process = daemon(host).process();
+    if (!process.equals(admitted.put(host.toString(), process))) {
+      log.accept("the daemon is in service on " + host);
+    }
+  }
+
+  /**
+   * Returns the balancers to which an entry is still on its way. That needs a daemon in service at
+   * both ends, so the absence of a daemon never excuses a missing entry.
+   */
+  private List<Machine> awaitingEntry(String cookie, String origin) {
+    return hosts.stream()
+        .filter(host -> replicates(origin) && replicates(host.toString()) && lacks(host, cookie))
+        .toList();
+  }
+
+  private boolean replicates(String host) {
+    Process daemon = admitted.get(host);
+    return daemon != null && daemon.isAlive();
+  }
+
+  private static boolean lacks(Machine host, String cookie) {
+    try {
+      return !host.hasSession(cookie);
+    } catch (IOException haproxyIsDown) {
+      return false;
     }
   }
 
