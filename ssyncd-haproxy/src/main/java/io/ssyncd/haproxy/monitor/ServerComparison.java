@@ -1,6 +1,7 @@
 package io.ssyncd.haproxy.monitor;
 
 import io.ssyncd.haproxy.admin.Server;
+import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
@@ -259,6 +260,8 @@ final class ServerComparison {
       List<Server> servers, OtherBalancers others, Predicate<Server> counts) {
     Map<String, List<Server>> downHere = findDownBackends(servers);
     downHere.keySet().removeIf(ignoreHealth::match);
+    // The health check's backend has the name of its table, and receives no clients.
+    downHere.remove(HaproxyConfig.HEALTH_CHECK_TABLE);
     SortedMap<String, String> found = new TreeMap<>();
     for (Map.Entry<String, Inventory> member : others.inventories().entrySet()) {
       List<Server> all = Objects.requireNonNullElse(member.getValue().servers(), List.of());

@@ -124,6 +124,7 @@ class ServerComparisonTest {
           s/a=!DOWN                       | s/a=!UNCONFIRMED                          | a
           s/a=!DOWN t/a=!DOWN             | s/a=!UNCHECKED t/a=!UNCONFIRMED           | none
           acme/a=10.0.0.1:80!DOWN         | acme/a=10.0.0.1:80                        | a
+          s/a= ready-balancers/b=10.0.0.2:8404!DOWN | s/a= ready-balancers/b=10.0.0.2:8404 | a
           s/a=!RECOVERING                 | s/a=                                      | a
           """)
   void harmlessDifferencesAreNotReported(String here, String there, String keys) {
