@@ -98,23 +98,68 @@ local function own_rank(txn, report)
   return math.min(has_state(txn) and STALE or EMPTY, txn:get_var("proc.ssyncd_report") or STALE)
 end
 
--- The check's code is the rank, or the HTTP status if that balancer has the section of ssyncd 1.3.0.
--- There is no code if the balancer has not responded. While a check runs, its code is unreliable.
+local function listed_servers()
+  local backend = core.backends[BALANCERS]
+  return backend and backend.servers or {}
+end
+
+-- Returns the rank in a server's last check, or nil if that is unknown at the moment. The check's code
+-- is the rank, or else the HTTP status. While the next check runs, only the status is reliable.
+local function checked_rank(stats)
+  local running, status = (stats.check_status or ""):match("^(%*?) ?(.*)")
+  if status ~= "L7OK" then
+    return status ~= "INI" and UNFIT or nil
+  elseif running ~= "" or not stats.check_code or stats.check_code == 0 then
+    return nil
+  end
+  -- Status 200 without a rank does not prove the state. The section of ssyncd 1.3.0 also returns it
+  -- for an unfilled process, and so does a stats page at a wrong address.
+  return stats.check_code == 200 and EMPTY or stats.check_code <= CURRENT and stats.check_code or UNFIT
+end
+
 -- Until a balancer's first check has ended, the best rank that the old process knew stands in.
 local function best_rank(txn)
   local best = UNFIT
-  local backend = core.backends[BALANCERS]
-  for _, server in pairs(backend and backend.servers or {}) do
+  for _, server in pairs(listed_servers()) do
     local stats = server:get_stats()
     local variable = "proc.ssyncd_rank_" .. stats.sid
-    local code = stats.check_code
-    local status = stats.check_status or ""
-    if code ~= 0 and status ~= "INI" and status:sub(1, 1) ~= "*" then
-      txn:set_var(variable, code == 200 and STALE or code and code <= CURRENT and code or UNFIT)
+    local rank = checked_rank(stats)
+    if rank then
+      txn:set_var(variable, rank)
     end
     best = math.max(best, txn:get_var(variable) or txn:get_var("proc.ssyncd_inherited_best") or UNFIT)
   end
   return best
+end
+
+-- Returns the IP addresses in BALANCERS, separated by spaces. Each check carries its sender's list.
+local function listed_addresses()
+  local addresses = {}
+  for _, server in pairs(listed_servers()) do
+    addresses[#addresses + 1] = (server:get_addr() or ""):match("^(.+):%d+$")
+  end
+  return table.concat(addresses, " ")
+end
+
+-- A site that lists this balancer by mistake must not withdraw its own balancers in favour of it.
+-- Such a site lists further balancers, but this one knows neither them nor the sender.
+local function is_from_another_site(txn)
+  local own = " " .. (txn:get_var("proc.ssyncd_balancers") or "") .. " "
+  local function is_listed(address)
+    return own:find(" " .. address .. " ", 1, true)
+  end
+  local source = txn.sf:src():gsub("^::ffff:", "")
+  local destination = txn.sf:dst():gsub("^::ffff:", "")
+  local lists_others = false
+  for address in txn.sf:req_fhdr("ssyncd-balancers"):gmatch("%S+") do
+    if address ~= destination then
+      if is_listed(address) then
+        return false
+      end
+      lists_others = true
+    end
+  end
+  return lists_others and not is_listed(source)
 end
 
 -- A reload changes no verdict. It erases all variables, so each check saves them in the stick table
@@ -218,6 +263,10 @@ core.register_action("ssyncd-ready-request", { "http-req" }, function(txn)
     return act.YIELD
   end
   txn.http:req_set_header("ssyncd-verdict", judge(txn, txn:get_var("proc.ssyncd_rank") or own_rank(txn), SETTLE_MS))
+  txn:set_var("proc.ssyncd_balancers", listed_addresses())
+  if is_from_another_site(txn) then
+    txn:set_var("txn.ssyncd_rank", UNFIT)
+  end
   if is_from_this_host(txn) or txn.sf:req_fhdr("user-agent") == BALANCERS then
     txn.http:req_del_header("ssyncd-checker")
   else
@@ -253,7 +302,7 @@ end)
 core.register_fetches("ssyncd-ready", function(txn)
   local rank = own_rank(txn, txn:get_var("txn.ssyncd_report"))
   txn:set_var("proc.ssyncd_rank", rank)
-  txn:set_var("txn.ssyncd_rank", rank)
+  txn:set_var("txn.ssyncd_rank", txn:get_var("txn.ssyncd_rank") or rank)
   if judge(txn, rank, grace_ms(txn, rank)) == "withdrawn" or txn:get_var("txn.ssyncd_refused") then
     txn:set_var("txn.ssyncd_withdrawn", 1)
     return "not ready"

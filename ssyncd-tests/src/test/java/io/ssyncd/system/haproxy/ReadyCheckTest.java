@@ -13,7 +13,9 @@ import io.ssyncd.testkit.HaproxyExample;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -56,6 +58,7 @@ class ReadyCheckTest {
 
   private final List<Balancer> all = new ArrayList<>();
   private Balancer first;
+  private Path directory;
 
   private final class Balancer {
     final String address;
@@ -81,6 +84,20 @@ class ReadyCheckTest {
       haproxy.configure(
           "backend shop\nglobal\n  lua-load-per-thread %s\n%s"
               .formatted(lua, replace(sections, "10.0.0.", network)));
+      // HAProxy 3.4 accepts this line only before all other sections.
+      Files.writeString(
+          haproxy.configFile(), "global\n  nbthread 4\n" + Files.readString(haproxy.configFile()));
+    }
+
+    /** Replaces the servers of ready-balancers with these hosts of the test's network. */
+    void list(int... hosts) throws IOException {
+      StringBuilder config =
+          new StringBuilder(
+              Files.readString(haproxy.configFile()).replaceAll("(?m)^ *server lb.*\n", ""));
+      for (int host : hosts) {
+        config.append("    server lb%d %s:8404\n".formatted(host, network + host));
+      }
+      Files.writeString(haproxy.configFile(), config);
     }
 
     /** A daemon of release 1.3.0 reports no rank. */
@@ -153,11 +170,18 @@ class ReadyCheckTest {
 
   @BeforeEach
   void configure(@TempDir Path directory) throws IOException {
+    this.directory = directory;
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
     for (int i = 1; i <= 3; i++) {
-      all.add(new Balancer(directory.resolve("lb" + i), network + i));
+      addBalancer(i);
     }
     first = all.get(0);
+  }
+
+  private Balancer addBalancer(int host) throws IOException {
+    Balancer balancer = new Balancer(directory.resolve("lb" + host), network + host);
+    all.add(balancer);
+    return balancer;
   }
 
   @AfterEach
@@ -247,6 +271,74 @@ class ReadyCheckTest {
     await().until(() -> !first.passesUpstream());
     others().forEach(balancer -> balancer.haproxy.close());
     await().until(first::passesUpstream);
+  }
+
+  @Test
+  void balancerOfAnotherSiteWithdrawsNoBalancer() throws Exception {
+    List<Balancer> site = List.copyOf(all);
+    for (Balancer balancer : site) {
+      balancer.list(1, 2, 3, 4);
+    }
+    addBalancer(4).list(4, 5, 6);
+    startCurrent(all);
+    assertAlways(() -> countPassing() == 4);
+    site.forEach(Balancer::killDaemon);
+    assertAlways(() -> countPassing() == 4);
+  }
+
+  @Test
+  void statsPageAtAListedAddressDoesNotProlongTheWait() throws Exception {
+    first.list(1, 2);
+    all.get(1)
+        .haproxy
+        .configure("backend shop\nlisten stats\n  bind %s2:8404\n  stats uri /".formatted(network))
+        .start();
+    first.haproxy.start();
+    await().until(() -> first.haproxy.command("show stat").contains(",L7OK,200,"));
+    await().until(first::passesUpstream);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"the first", "itself", "the third", "all but the second"})
+  void incompleteListsStillWithdrawOnlyAWorseBalancer(String omitted) throws Exception {
+    for (int i = 1; i <= all.size(); i++) {
+      all.get(i - 1)
+          .list(
+              switch (omitted) {
+                case "the first" -> new int[] {2, 3};
+                case "itself" -> new int[] {i % 3 + 1, (i + 1) % 3 + 1};
+                case "the third" -> new int[] {1, 2};
+                default -> new int[] {2};
+              });
+    }
+    startCurrent(all);
+    first.killDaemon();
+    await().until(() -> !first.passesUpstream());
+    assertAlways(() -> !first.passesUpstream() && countPassing() == 2);
+    all.forEach(Balancer::killDaemon);
+    await().until(() -> countPassing() == 3);
+    assertAlways(() -> countPassing() == 3);
+  }
+
+  @Test
+  void silentBalancerLosesItsRankEvenWhileItsCheckRuns() throws Exception {
+    // No other check reaches the first balancer, so it sees the second one's rank only when asked.
+    first.list(2);
+    Balancer second = all.get(1);
+    second.list(2);
+    startCurrent(List.of(first, second));
+    first.killDaemon();
+    await().until(() -> !first.passesUpstream());
+
+    second.haproxy.close();
+    // HAProxy's worker releases the port only after its master has exited.
+    InetAddress address = InetAddress.getByName(second.address);
+    ServerSocket silent =
+        await().until(() -> new ServerSocket(8404, 50, address), ServerSocket::isBound);
+    try (silent) {
+      await().until(() -> first.haproxy.command("show stat").contains(",* L7TOUT,"));
+      assertThat(first.passesUpstream()).isTrue();
+    }
   }
 
   @Test
