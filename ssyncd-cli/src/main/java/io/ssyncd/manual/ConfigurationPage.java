@@ -27,7 +27,9 @@ public final class ConfigurationPage {
               + " `ssyncdctl reload` applies changes to the running daemon, and lists the changed"
               + " keys that need a restart. Adding or removing a file set needs a restart, and so"
               + " does any change to a shared directory.",
-          "`include \"FILE\"` reads a local file, relative to the including one. A file and its"
+          "`include \"FILE\"` reads a local file, relative to the including one. It skips a file"
+              + " that does not exist, whereas `include required(\"FILE\")` reports an error."
+              + " Wildcards and directories cannot be included. A file and its"
               + " includes together may have 1 MiB, 50,000 words, punctuation marks and lines,"
               + " 1,000 includes and 1,000 substitutions, and may nest 50 levels deep. A value may"
               + " have 1,000 words, and one key about 250 lines with `+=` or 80 substitutions. All"

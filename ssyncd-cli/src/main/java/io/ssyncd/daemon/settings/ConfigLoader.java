@@ -15,7 +15,6 @@ import com.typesafe.config.ConfigRenderOptions;
 import com.typesafe.config.ConfigSyntax;
 import io.ssyncd.daemon.settings.ConfigScanner.IncludeStatement;
 import io.ssyncd.daemon.settings.SubstitutionEstimate.Definition;
-import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.io.ErrorText;
 import java.io.File;
 import java.io.IOException;
@@ -133,7 +132,7 @@ final class ConfigLoader {
               + " bytes");
     }
     Charset charset = detectCharset(bytes);
-    String text = new String(bytes, charset);
+    String text = new String(bytes, charset).replaceFirst("^\\uFEFF", "");
     return charset.equals(StandardCharsets.UTF_8) && text.indexOf('\n') >= 0
         ? text
         : text.replace("\r\n", "\n").replace('\r', '\n');
@@ -157,10 +156,15 @@ final class ConfigLoader {
         : name.endsWith(".properties") ? ConfigSyntax.PROPERTIES : ConfigSyntax.CONF;
   }
 
+  /** Unlike the library, this falls back to the name as written, such as {@code site.cfg}. */
   private static List<Path> withExtensions(Path file) {
-    return EXTENSIONS.stream().anyMatch(file.toString()::endsWith)
+    if (EXTENSIONS.stream().anyMatch(file.toString()::endsWith)) {
+      return List.of(file);
+    }
+    List<Path> extended = EXTENSIONS.stream().map(extension -> Path.of(file + extension)).toList();
+    return Files.exists(file) && extended.stream().noneMatch(Files::exists)
         ? List.of(file)
-        : EXTENSIONS.stream().map(extension -> Path.of(file + extension)).toList();
+        : extended;
   }
 
   /** Serves the include statements of one file. The library would handle any form that it lacks. */
@@ -245,28 +249,25 @@ final class ConfigLoader {
                 + " levels deep; check whether this file includes itself");
       }
       Config merged = null;
-      ConfigException firstFailure = null;
       for (Path file : candidates) {
         try {
           Config config = parse(file, read(file), syntaxOf(file), statement.parent());
           merged = merged == null ? config : merged.withFallback(config);
         } catch (ConfigException.Generic e) {
           throw new ConfigException.Parse(origin, e.getMessage(), e);
-        } catch (IOException e) {
-          String cause =
-              e instanceof NoSuchFileException
-                  ? " does not exist"
-                  : " cannot be read: " + ErrorText.describe(e);
-          ConfigException failure = new ConfigException.IO(origin, file + cause, e);
-          // After a disk error, the file may exist, and the configuration would be incomplete.
-          if (DiskErrors.isCausedByDiskError(e)) {
-            throw failure;
+        } catch (NoSuchFileException e) {
+          if (file.toString().contains("*")) {
+            throw new ConfigException.Parse(
+                origin, "an include cannot have a wildcard; write one include for each file", e);
           }
-          firstFailure = firstFailure == null ? failure : firstFailure;
+        } catch (IOException e) {
+          // The file may exist, so the configuration could be incomplete without it.
+          throw new ConfigException.IO(
+              origin, file + " cannot be read: " + ErrorText.describe(e), e);
         }
       }
-      if (merged == null && firstFailure != null && !context.parseOptions().getAllowMissing()) {
-        throw firstFailure;
+      if (merged == null && !context.parseOptions().getAllowMissing()) {
+        throw new ConfigException.IO(origin, candidates.get(0) + " does not exist");
       }
       return (merged == null ? ConfigFactory.parseMap(Map.of()) : merged).root();
     }

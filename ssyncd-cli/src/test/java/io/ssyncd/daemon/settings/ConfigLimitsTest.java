@@ -221,6 +221,40 @@ class ConfigLimitsTest {
     assertThat(load(text).getString("tls.third.key")).isEqualTo("[{${");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"site", "site.cfg", "site.CONF", "ssyncd.conf.local"})
+  void includesAFileWithAnyName(String name) throws Exception {
+    write(name, "node = lb2");
+    assertThat(load("node = lb1\ninclude \"" + name + "\"").getString("node")).isEqualTo("lb2");
+  }
+
+  @Test
+  void prefersTheNameWithAnExtension() throws Exception {
+    write("site/notes", "");
+    write("site.conf", "node = lb2");
+    assertThat(load("include \"site\"").getString("node")).isEqualTo("lb2");
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "conf.d/*.conf, cannot have a wildcard",
+    "conf.d/*, cannot have a wildcard",
+    "conf.d, conf.d cannot be read",
+    "loop.conf, loop.conf cannot be read"
+  })
+  void skipsNoIncludeThatMayHaveSettings(String name, String message) throws Exception {
+    write("conf.d/site.conf", "node = lb2");
+    Files.createSymbolicLink(dir.resolve("loop.conf"), Path.of("loop.conf"));
+    assertRefused("include \"" + name + "\"", "ssyncd.conf:1: ", message);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"conf, node = lb2", "json, {\"node\": \"lb2\"}", "properties, node=lb2"})
+  void readsAnIncludeThatWindowsSaved(String extension, String line) throws Exception {
+    write("site." + extension, "\uFEFF" + line + "\r\n");
+    assertThat(load("include \"site\"").getString("node")).isEqualTo("lb2");
+  }
+
   @Test
   void namesAMissingRequiredFile() {
     assertRefused(
