@@ -9,8 +9,10 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.node.warning.WarningType;
+import io.ssyncd.session.Kind;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -179,9 +181,12 @@ public final class StatusSummary {
       StatusResponse status, UnaryOperator<String> formatName) {
     List<String> awaited = new ArrayList<>();
     status.awaited().forEach(member -> awaited.add(formatName.apply(member)));
+    boolean hasPoundSessions =
+        !status.sessions().getOrDefault(Kind.HTTP.word(), Map.of()).isEmpty();
     return "waiting for "
         + joinNames(awaited)
-        + "; do not change pound.cfg until all members run this release";
+        + "; every member must be reachable and run this release"
+        + (hasPoundSessions ? "; do not change pound.cfg until then" : "");
   }
 
   private static Stream<Warning> warningsOfType(ClusterView status, WarningType warningType) {

@@ -383,7 +383,17 @@ class LayoutsTest {
     ObjectNode status = healthyStatus(3, 1);
     status.putArray("awaited").add("lb3");
 
-    assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;");
+    assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;", "pound.cfg");
+  }
+
+  @Test
+  void upgradeLineMentionsPoundOnlyIfItHasSessions() {
+    ObjectNode status = healthyStatus(3, 0);
+    status.putArray("awaited").add("lb3");
+
+    assertThat(text(status, ExitCode.OK))
+        .contains("waiting for lb3; every member must be reachable")
+        .doesNotContain("pound.cfg");
   }
 
   @Test
