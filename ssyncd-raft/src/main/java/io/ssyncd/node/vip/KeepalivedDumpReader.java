@@ -48,10 +48,10 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
   private static final Path TMP = Path.of("/tmp");
 
   /**
-   * The {@code TMPDIR} that deploy/systemd/keepalived.conf sets. It is in memory, and only that
-   * drop-in creates it. Any user can create files in it, as in /tmp.
+   * The {@code TMPDIR} that deploy/systemd/keepalived.conf sets. It is in memory. Any user can
+   * create files in it, as in /tmp.
    */
-  static final Path SHIPPED_TMPDIR = Path.of("/run/ssyncd/tmp");
+  static final Path SHIPPED_TMPDIR = Path.of("/dev/shm");
 
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
   private static final Duration POLL_INTERVAL = Duration.ofMillis(25);
@@ -266,7 +266,10 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
     }
   }
 
-  /** The first directory is the one that keepalived uses, or else the one that may be on a disk. */
+  /**
+   * The first directory is the one that keepalived's environment or an earlier dump shows, or else
+   * the one that may be on a disk.
+   */
   static Set<Path> findDumpDirectories(Path process, Path shippedTmpdir) throws IOException {
     Set<Path> directories = new LinkedHashSet<>();
     try {
@@ -277,7 +280,7 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
       }
     } catch (IOException e) {
       log.debug("Cannot read keepalived's TMPDIR, which is normal under systemd.", e);
-      if (Files.isDirectory(shippedTmpdir)) {
+      if (!listDumps(Set.of(shippedTmpdir)).isEmpty()) {
         directories.add(shippedTmpdir);
       }
     }

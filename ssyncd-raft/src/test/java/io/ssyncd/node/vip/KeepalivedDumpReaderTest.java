@@ -37,9 +37,9 @@ class KeepalivedDumpReaderTest {
 
   @Test
   void expectsTheDumpInTheShippedDirectoryIfTheEnvironmentIsHidden() throws IOException {
-    Path shipped = directory.resolve("tmp");
-    assertThat(expectedDirectory(shipped)).as("without the drop-in").hasToString("/tmp");
-    Files.createDirectory(shipped);
+    Path shipped = Files.createDirectory(directory.resolve("shm"));
+    assertThat(expectedDirectory(shipped)).as("without an earlier dump").hasToString("/tmp");
+    write("shm/keepalived.data", TEXT);
     assertThat(expectedDirectory(shipped)).isEqualTo(shipped);
 
     write("environ", "LANG=C\0");
@@ -53,7 +53,7 @@ class KeepalivedDumpReaderTest {
   }
 
   @Test
-  void dropInCreatesATmpdirForAllUsersWithoutOpeningTheTrackFilesDirectory() throws Exception {
+  void dropInLetsNoOtherUserWriteToRun() throws Exception {
     List<String> unit = Files.readAllLines(Path.of("../deploy/systemd/keepalived.conf"));
     assertThat(unit).contains("Environment=TMPDIR=" + KeepalivedDumpReader.SHIPPED_TMPDIR);
     String command =
@@ -66,8 +66,8 @@ class KeepalivedDumpReaderTest {
     ProcessBuilder shell = new ProcessBuilder("/bin/sh", "-c", "umask 022; " + command);
     assertThat(shell.directory(directory.toFile()).start().waitFor()).isZero();
 
-    Path tmpdir = Path.of(directory.toString() + KeepalivedDumpReader.SHIPPED_TMPDIR);
-    assertThat(modeOf(tmpdir)).isEqualTo("1777");
+    assertThat(KeepalivedDumpReader.SHIPPED_TMPDIR.startsWith("/run")).isFalse();
+    assertThat(directory.resolve("run/ssyncd")).isEmptyDirectory();
     assertThat(modeOf(directory.resolve("run/ssyncd"))).isEqualTo("755");
   }
 
