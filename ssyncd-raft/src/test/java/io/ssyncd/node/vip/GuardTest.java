@@ -182,6 +182,27 @@ class GuardTest {
     assertThat(guard(SILENT)).as("a former holder does not bid again").isEqualTo(LAST_RESORT);
   }
 
+  @Test
+  void outbidsAFailingHolderIfItsOwnProxyListensOnlyOnTheVip() throws Exception {
+    AtomicInteger holder = new AtomicInteger(200);
+    String url = serve("127.0.0.2", 0, holder);
+    awaitResponse(url);
+    replaceProgram("ss", "");
+    holder.set(503);
+    guard(url);
+    advanceSeconds(10);
+    assertThat(guard(url)).as("its proxy does not listen at all").isNegative();
+
+    // The holder's server is on this host, so the real ss finds a listener on the VIP.
+    Files.delete(dir.resolve("ss"));
+    assertThat(guard(url)).isEqualTo(OUTBIDDING);
+
+    guard(HELD);
+    guard(url);
+    advanceSeconds(10);
+    assertThat(guard(url)).as("each host tries once").isNegative();
+  }
+
   /** The cases are a slow response, a full queue, a full backlog, and a refused connection. */
   @ParameterizedTest
   @CsvSource({
