@@ -8,7 +8,7 @@
   vars:
     deploy: "{{ playbook_dir }}/../../deploy"
     templates: "{{ deploy }}/ansible/roles/ssyncd/templates"
-    scripts: (?ms)^(?:vrrp_script|vrrp_track_process|track_file|    track_script) .*?}
+    scripts: (?ms)^(?:vrrp_script|vrrp_track_process|track_file|    track_script) .*?}|notify_fault [^\n]*
   tasks:
     - name: Check each case
       ansible.builtin.assert:

@@ -130,7 +130,7 @@ public final class KeepalivedExample {
    * Deletes the member's files for keepalived, which a real host keeps in /run and loses at a boot.
    */
   public static void deleteRunFiles(TestClusterMember member) throws IOException {
-    for (String suffix : List.of("", ".alive", ".guard", ".pid", ".stopped", ".unweighted")) {
+    for (String suffix : List.of("", ".alive", ".guard", ".pid", ".stopped", ".unweighted", ".fallback", ".dropped")) {
       Files.deleteIfExists(Path.of(member.keepalivedTrackFile() + suffix));
     }
     Files.deleteIfExists(notifyFifoPath(member));
@@ -169,7 +169,7 @@ public final class KeepalivedExample {
    * keepalived configuration changed to run that copy.
    */
   public static String installLivenessCheckScript(String keepalivedConfig, Path directory) {
-    String installed = "script \"/etc/keepalived/ssyncd-alive ";
+    String installed = "\"/etc/keepalived/ssyncd-alive ";
     if (!keepalivedConfig.contains(installed)) {
       return keepalivedConfig;
     }
@@ -185,7 +185,7 @@ public final class KeepalivedExample {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    return keepalivedConfig.replace(installed, "script \"" + copy + " ");
+    return keepalivedConfig.replace(installed, "\"" + copy + " ");
   }
 
   private static String formatVrrpTrackProcessLines(String javaHome) {

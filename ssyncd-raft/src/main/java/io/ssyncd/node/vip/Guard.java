@@ -82,6 +82,11 @@ final class Guard {
     return hasRun && state.isEmpty();
   }
 
+  /** Returns whether the script's fallback has found that keepalived does not start the guard. */
+  boolean isDroppedByKeepalived() {
+    return files.exists(heartbeat.sibling(".dropped"));
+  }
+
   /** Returns whether the VIP has stopped serving, although this host would probably serve. */
   boolean isVipFailing() {
     List<String> lines = state;

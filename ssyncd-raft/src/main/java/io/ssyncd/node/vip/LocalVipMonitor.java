@@ -161,9 +161,7 @@ public final class LocalVipMonitor implements AutoCloseable {
           () -> {
             monitor.poll(runtime.nanoTime(), proxies.get());
             KeepalivedVerdict verdict = monitor.verdict();
-            if (verdict != null) {
-              trackFile.setUnweighted(verdict.trackFileIsUnweighted());
-            }
+            trackFile.setUnweighted(verdict == null ? null : verdict.trackFileIsUnweighted());
             trackFileUnweighted = trackFile.isUnweighted();
           });
     }

@@ -30,8 +30,9 @@ import org.slf4j.LoggerFactory;
  * otherwise put a host that the guard lets serve into FAULT.
  *
  * <p>If keepalived ignores the file's weight, the weighted values would put every host into FAULT.
- * Only a dump changes that finding. A marker file keeps it for the guard and for a restarted
- * daemon.
+ * The dump shows that, and a marker file keeps the finding for the guard and for a restarted
+ * daemon. While there is no dump, either that marker or the one of {@code ssyncd-alive fallback}
+ * shows it.
  */
 public final class TrackFileUpdater {
   private static final Duration FIRST_WRITE_TIMEOUT = Duration.ofSeconds(2);
@@ -53,10 +54,10 @@ public final class TrackFileUpdater {
 
   private final AtomicBoolean holdsVip = new AtomicBoolean();
   private final @Nullable Path unweightedMarker;
-  private volatile boolean unweightedAtStart;
+  private volatile boolean markedAsUnweighted;
 
-  /** Null until this process has read a dump. */
-  private volatile @Nullable Boolean unweightedInLastDump;
+  /** Null while no dump is available. */
+  private volatile @Nullable Boolean unweightedInDump;
 
   private volatile boolean vipUnattended;
   private volatile boolean closed;
@@ -88,20 +89,20 @@ public final class TrackFileUpdater {
             .orElse(null);
     if (guard != null) {
       // The policy's first value precedes start(), and must not replace the guard's.
-      writer.execute(this::readInitialState);
+      writer.execute(this::readSharedFiles);
     }
   }
 
-  private void readInitialState() {
-    if (guard != null) {
+  private void readSharedFiles() {
+    if (guard != null && unweightedMarker != null) {
       guard.poll();
+      markedAsUnweighted = files.exists(unweightedMarker) || guard.isDroppedByKeepalived();
     }
-    unweightedAtStart = unweightedMarker != null && files.exists(unweightedMarker);
   }
 
   private int valueAfterExit(boolean strict) {
     if (isUnweighted()) {
-      // keepalived drops the guard together with the weights, so no program would end FAULT.
+      // keepalived drops the guard together with the weights, and its fallback may not run.
       return TrackFile.NOT_READY;
     }
     if (isGuarded()) {
@@ -145,19 +146,23 @@ public final class TrackFileUpdater {
     }
   }
 
-  /** Records whether a dump shows the file with weight 0. Only one thread may call this. */
-  void setUnweighted(boolean next) {
-    boolean changed = next != isUnweighted();
-    unweightedInLastDump = next;
-    if (changed) {
+  /**
+   * Records whether the dump shows the file with weight 0. Only one thread may call this.
+   *
+   * @param next null if no dump is available
+   */
+  void setUnweighted(@Nullable Boolean next) {
+    boolean before = isUnweighted();
+    unweightedInDump = next;
+    if (before != isUnweighted()) {
       writer.execute(this::refresh);
     }
   }
 
   /** Returns whether keepalived, as last seen, takes every value except 0 for FAULT. */
   boolean isUnweighted() {
-    Boolean seen = unweightedInLastDump;
-    return seen == null ? unweightedAtStart : seen;
+    Boolean seen = unweightedInDump;
+    return seen == null ? markedAsUnweighted : seen;
   }
 
   /** Records without blocking that the node thread makes progress. Call four times a second. */
@@ -215,17 +220,17 @@ public final class TrackFileUpdater {
   }
 
   private void refresh() {
+    updateUnweightedMarker();
+    readSharedFiles();
     if (guard != null) {
-      guard.poll();
       guard.setWatchingVip(vipUnattended);
     }
     write();
-    updateUnweightedMarker();
   }
 
   private void updateUnweightedMarker() {
-    boolean wanted = isUnweighted();
-    if (unweightedMarker == null || closed || files.exists(unweightedMarker) == wanted) {
+    Boolean wanted = unweightedInDump;
+    if (wanted == null || unweightedMarker == null || closed || files.exists(unweightedMarker) == wanted) {
       return;
     }
     try {

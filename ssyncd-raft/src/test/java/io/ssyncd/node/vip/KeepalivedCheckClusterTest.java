@@ -10,6 +10,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.warning.WarningCatalogue;
 import java.net.InetAddress;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
@@ -110,6 +111,20 @@ class KeepalivedCheckClusterTest {
     NAMES.forEach(name -> hosts.get(name).reload(dumpOf(name)));
     time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.trackFile("a").resolveSibling("a.unweighted")).doesNotExist();
+  }
+
+  @Test
+  void withoutADumpTheFallbacksMarkerShowsThatWeightsAreIgnored() throws Exception {
+    startWithMemberAServing();
+    time.runFor(SETTLE_TIME);
+    Path marker = Files.createFile(cluster.trackFile("a").resolveSibling("a.dropped"));
+    time.assertHoldsFor(SETTLE_TIME, () -> cluster.readTrackValue("a").equals("100"));
+
+    hosts.values().forEach(host -> host.reload(null));
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("0"));
+
+    Files.delete(marker);
+    time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
   }
 
   @Test

@@ -5,6 +5,7 @@ import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -51,7 +52,10 @@ final class KeepalivedConfig {
     Path scripts = Files.createDirectories(balancerDirectory.resolve("keepalived"));
     for (MatchResult script : SCRIPT.matcher(text).results().toList()) {
       Path copy =
-          Files.copy(example.resolveSibling(script.group(1)), scripts.resolve(script.group(1)));
+          Files.copy(
+              example.resolveSibling(script.group(1)),
+              scripts.resolve(script.group(1)),
+              StandardCopyOption.REPLACE_EXISTING);
       Files.setPosixFilePermissions(copy, PosixFilePermissions.fromString("rwxr-xr-x"));
       text = text.replace(script.group(), copy.toString());
     }

@@ -245,6 +245,24 @@ class KeepalivedLinesTest {
   }
 
   @Test
+  void siteWithAPlainSyncGroupServesAfterABootWithoutADump() throws Exception {
+    site.cutPower(site.all());
+    for (Balancer each : site.all()) {
+      each.keepalived()
+          .writeConfigFile(addSecondInstance(examples.get(each)) + GROUP.formatted(""));
+      each.member()
+          .replaceInConfigFile(
+              "gate = strict", "gate = strict\npromotion.check-keepalived = false");
+    }
+
+    site.boot(site.all());
+
+    leader = site.awaitHealthy();
+    assertClientsKeepTheirServers();
+    assertVipStays(Duration.ofSeconds(5));
+  }
+
+  @Test
   void holderKeepsAdvertisingWhileTheDirectoryOfItsDumpIsFrozen() throws Exception {
     assumeTrue(LoopDisk.isAvailable(), "There are no loop devices");
     Balancer host = standbys().get(0);

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.KeepalivedExample;
 import io.ssyncd.testkit.KeepalivedProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.UnpackedDistribution;
@@ -22,6 +23,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -88,11 +90,11 @@ class KeepalivedExamplesTest {
   }
 
   private boolean holdsVip() throws Exception {
-    return network
-        .namespaces()
-        .get(0)
-        .run("ip", "-4", "addr", "show", "eth0")
-        .contains("10.0.0.100");
+    return holds("10.0.0.100");
+  }
+
+  private boolean holds(String address) throws Exception {
+    return network.namespaces().get(0).run("ip", "-4", "addr", "show", "eth0").contains(address);
   }
 
   /**
@@ -106,6 +108,48 @@ class KeepalivedExamplesTest {
     await().during(Duration.ofSeconds(2)).until(() -> !holdsVip());
     Files.writeString(run.resolve("ready"), "100\n");
     await().atMost(Duration.ofSeconds(30)).until(this::holdsVip);
+  }
+
+  /** keepalived then drops the guard, and takes the track file's initial value for FAULT. */
+  @ParameterizedTest
+  @CsvSource({
+    FOLLOWS_LEADER + ", ready, 103, true",
+    "vip-follows-leader-no-pound.conf, ready, 255, false",
+    "leadership-follows-vip.conf, priority, 103, true"
+  })
+  void hostWithoutADaemonTakesTheVipAfterABootIfKeepalivedIgnoresWeights(
+      String file, String trackFile, int priority, boolean grouped) throws Exception {
+    String text =
+        KeepalivedExample.installLivenessCheckScript(
+                new KeepalivedExample(example(file)).configText(), dir)
+            .replace(" process ssyncd\n", " process " + NAME + "\n")
+            .replace("/var/lib/ssyncd", dir.toString())
+            .replace("10.0.0.100", KeepalivedExample.VIP);
+    String second =
+        text.substring(text.indexOf("vrrp_instance VI_1"))
+            .replace("VI_1", "VI_2")
+            .replace("virtual_router_id 51", "virtual_router_id 52")
+            .replace(KeepalivedExample.VIP + "/24", "192.0.2.100/32");
+    String group = "vrrp_sync_group both {\n group {\n VI_1\n VI_2\n }\n}\n";
+    start(
+        text.replace(" priority 103\n", " priority " + priority + "\n")
+            + (grouped ? second + group : ""));
+    await().atMost(Duration.ofSeconds(45)).until(() -> holds(KeepalivedExample.VIP));
+
+    Path maintenance = Files.createFile(dir.resolve("out-of-service"));
+    await().atMost(Duration.ofSeconds(30)).until(() -> !holds(KeepalivedExample.VIP));
+    Files.delete(maintenance);
+    await().atMost(Duration.ofSeconds(30)).until(() -> holds(KeepalivedExample.VIP));
+
+    long fallback = Long.parseLong(Files.readString(run.resolve(trackFile + ".fallback")).strip());
+    keepalived.writeConfigFile(text).reload();
+    await("the fallback ends, and weighted values return")
+        .atMost(Duration.ofSeconds(30))
+        .until(
+            () ->
+                ProcessHandle.of(fallback).isEmpty()
+                    && !Files.readString(run.resolve(trackFile)).strip().equals("0")
+                    && holds(KeepalivedExample.VIP));
   }
 
   /**
