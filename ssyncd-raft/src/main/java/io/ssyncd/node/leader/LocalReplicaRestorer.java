@@ -33,7 +33,8 @@ import org.slf4j.LoggerFactory;
  * filled its proxies. If the daemon has had no quorum since its start, they may be empty, so it
  * only waits as long as an election can take. A member behind the strict gate starts after half of
  * that time, because its gate opens at the deadline. That write leaves the member's VRRP priority
- * low, so that it cannot take the VIP from a balancer with newer sessions.
+ * low, so that it cannot take the VIP from a balancer with newer sessions. Neither waits if the
+ * policy knows that the proxies lack records and that no election can succeed.
  *
  * <p>An active-active proxy always serves, so it is restored even without the VIP. Standby sync
  * takes over once the member has caught up.
@@ -123,12 +124,14 @@ public final class LocalReplicaRestorer {
   }
 
   /** Starts the writes that are due. Call several times a second while there is no quorum. */
-  public void tick(boolean holdsVip, boolean caughtUp) {
+  public void tick(boolean holdsVip, boolean caughtUp, boolean atOnce) {
     Outage current = outage == null ? new Outage(runtime) : outage;
     outage = current;
     long now = runtime.nanoTime();
     long delayNanos = restored ? minOutageNanos : hasStrictGate ? deadlineNanos / 2 : deadlineNanos;
-    if (holdsVip && !hadQuorum) {
+    if (atOnce) {
+      delayNanos = 0;
+    } else if (holdsVip && !hadQuorum) {
       delayNanos = Math.min(delayNanos, minOutageNanos);
     }
     boolean mayHoldVip = holdsVip || hasStrictGate;

@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  *     become leader to replicate
  * @param betterLeader the member to which this member would hand over if it led and its problems
  *     persisted; null if it would stay leader
+ * @param restoresAtOnce whether this member must write its replica as soon as it has no quorum
  * @param state the state to pass to the next call
  */
 public record Decision(
@@ -26,6 +27,7 @@ public record Decision(
     String trackWhy,
     boolean unreplicated,
     @Nullable String betterLeader,
+    boolean restoresAtOnce,
     LeadershipPolicy.State state) {
 
   /** Stands in for the first decision while the daemon is starting. */
@@ -39,5 +41,6 @@ public record Decision(
           "the daemon is starting",
           false,
           null,
+          false,
           LeadershipPolicy.State.INITIAL);
 }

@@ -243,6 +243,7 @@ public final class LeadershipPolicy {
           valueWhy,
           needsLeadership(),
           better == null ? null : better.name(),
+          state.takeover.restoresFirst(),
           state);
     }
 
@@ -580,11 +581,7 @@ public final class LeadershipPolicy {
     /**
      * When the quorum has been lost for the deadline, even a member behind the strict gate may take
      * the VIP. It waits for the write of its replica, but at most for a second deadline. The gate
-     * stays open for a member that was serving.
-     *
-     * <p>If another member was already missing, an election may be impossible, and that member's
-     * guard is about to take the VIP with older sessions. A standby whose proxies hold its replica
-     * therefore does not wait.
+     * stays open for a member that was serving. It opens sooner for a {@link Takeover}.
      */
     private void openGate() {
       boolean writing = settings.strictGate() && !local.restoreEnded();
@@ -592,7 +589,8 @@ public final class LeadershipPolicy {
           || (!raft.quorum() && local.restored())) {
         trackByRank(
             "there has been no quorum for promotion.deadline, so this member may serve alone");
-      } else if (!raft.quorum() && state.takesOverWithoutElection) {
+      } else if (!raft.quorum()
+          && state.takeover.isDue(now - state.noQuorumSince, local.restoreEnded())) {
         trackByRank("the leader and another member are missing, so this member may serve alone");
       }
     }
@@ -1048,12 +1046,10 @@ public final class LeadershipPolicy {
                   : now - state.worseLeaderSince >= settings.faultDelay(),
               state.handoverDueSince);
       if (raft.quorum()) {
-        state.takesOverWithoutElection =
-            isFollower()
-                && local.caughtUp()
-                && !hasImpact(Impact.DELAY)
-                && !hasImpact(Impact.OUTAGE)
-                && anyPeer(peer -> !peer.reachable() && !peer.ledRecently());
+        state.takeover =
+            isFollower() && local.caughtUp() && !hasImpact(Impact.OUTAGE)
+                ? Takeover.plan(facts.peers(), !hasImpact(Impact.DELAY))
+                : Takeover.NONE;
       }
     }
 
@@ -1204,9 +1200,7 @@ public final class LeadershipPolicy {
     private long peersReplicateSince = NEVER;
     private long worseLeaderSince = NEVER;
     private long handoverDueSince = NEVER;
-
-    /** Whether this member was a filled standby, and another was missing, at the last quorum. */
-    private boolean takesOverWithoutElection;
+    private Takeover takeover = Takeover.NONE;
 
     /**
      * When a leader last ingested. A start, a hang, a quorum outage, twice the deadline, or the

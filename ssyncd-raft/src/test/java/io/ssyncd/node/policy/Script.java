@@ -86,6 +86,7 @@ final class Script {
         cluster.member(words[2]).daemon.peers[sender.index].status = sender.daemon.published;
       }
       case "promotion-time" -> cluster.member(words[1]).promotionTime = millis(words[2]);
+      case "restore-time" -> cluster.member(words[1]).restoreTime = millis(words[2]);
       case "fault", "fault-as-leader", "repair" -> changeFaults(cluster.member(words[1]), words);
       case "switch" -> transfer(cluster.member(words[1]), words[1], words.length > 2);
       case "maintenance" -> setMaintenance(cluster.member(words[1]), words[2]);

@@ -30,7 +30,6 @@ final class SimulatedMember {
   private static final long TICK_INTERVAL = 250;
   private static final long STALL_DETECTION_TIME = 1_500;
   private static final long RESTART_TIME = 2_000;
-  private static final long RESTORE_TIME = 200;
 
   final String name;
   final int index;
@@ -44,6 +43,7 @@ final class SimulatedMember {
   boolean hasRecords;
   boolean everUpToDate;
   long promotionTime = 50;
+  long restoreTime = 200;
   int track;
   int trackAfterExit;
 
@@ -300,7 +300,8 @@ final class SimulatedMember {
       noQuorumSince = Math.min(noQuorumSince, now);
       long delay = settings.strictGate() ? settings.deadline() / 2 : settings.deadline();
       delay = seesVip && !hadQuorum ? settings.minOutage() : delay;
-      if ((seesVip || settings.strictGate()) && now - noQuorumSince >= delay + RESTORE_TIME) {
+      delay = decision != null && decision.restoresAtOnce() ? 0 : delay;
+      if ((seesVip || settings.strictGate()) && now - noQuorumSince >= delay + restoreTime) {
         restoreEnded = true;
         restored |= seesVip && cluster.raft.serverOf(SimulatedMember.this).logLength > 0;
       }
