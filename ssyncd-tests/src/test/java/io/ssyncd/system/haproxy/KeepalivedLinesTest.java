@@ -245,21 +245,36 @@ class KeepalivedLinesTest {
   }
 
   @Test
-  void siteWithAPlainSyncGroupServesAfterABootWithoutADump() throws Exception {
+  void siteWithAPlainSyncGroupServesAfterABootWithoutDaemonsOrADump() throws Exception {
+    site.daemons().awaitRecordCount("haproxy", "shop", servers.size());
     site.cutPower(site.all());
     for (Balancer each : site.all()) {
+      network.connectAfterBoot(each.namespace());
+      each.haproxy().start();
       each.keepalived()
-          .writeConfigFile(addSecondInstance(examples.get(each)) + GROUP.formatted(""));
-      each.member()
-          .replaceInConfigFile(
-              "gate = strict", "gate = strict\npromotion.check-keepalived = false");
+          .writeConfigFile(addSecondInstance(examples.get(each)) + GROUP.formatted(""))
+          .start();
     }
+    site.daemons()
+        .awaitThat(
+            "one VIP holder", () -> site.all().stream().filter(Balancer::holdsVip).count() == 1);
 
-    site.boot(site.all());
+    for (Balancer each : site.all()) {
+      each.member().replaceInConfigFile("track-file =", "check-keepalived = false, track-file =");
+      each.member().start();
+    }
 
     leader = site.awaitHealthy();
     assertClientsKeepTheirServers();
     assertVipStays(Duration.ofSeconds(5));
+
+    Balancer failed = leader;
+    failed.haproxy().close();
+    site.daemons()
+        .awaitThat(
+            "the VIP on a working balancer",
+            () -> !failed.holdsVip() && site.all().stream().anyMatch(Balancer::holdsVip));
+    assertClientsKeepTheirServers();
   }
 
   @Test
