@@ -130,7 +130,9 @@ public final class KeepalivedExample {
    * Deletes the member's files for keepalived, which a real host keeps in /run and loses at a boot.
    */
   public static void deleteRunFiles(TestClusterMember member) throws IOException {
-    for (String suffix : List.of("", ".alive", ".guard", ".pid", ".stopped", ".unweighted", ".fallback", ".dropped")) {
+    for (String suffix :
+        List.of(
+            "", ".alive", ".guard", ".pid", ".stopped", ".unweighted", ".fallback", ".dropped")) {
       Files.deleteIfExists(Path.of(member.keepalivedTrackFile() + suffix));
     }
     Files.deleteIfExists(notifyFifoPath(member));

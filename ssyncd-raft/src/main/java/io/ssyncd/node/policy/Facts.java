@@ -39,6 +39,15 @@ public record Facts(
   }
 
   /**
+   * Returns whether no other member can be serving clients whose sessions no leader receives. A
+   * missing member serves none while a member that replicates holds the VIP.
+   */
+  boolean peersReplicate() {
+    return !Lists.any(peers, Peer::mayServeUnreplicated)
+        || Lists.any(peers, peer -> peer.holdsVip() && !peer.mayServeUnreplicated());
+  }
+
+  /**
    * @param leader the leader's name, which can be this member's own; null if unknown
    * @param electedByFailover whether this leader won an election that it did not request
    */

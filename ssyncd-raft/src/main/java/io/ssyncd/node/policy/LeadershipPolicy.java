@@ -999,8 +999,7 @@ public final class LeadershipPolicy {
       if (vip.leftToGuard() && vip.here()) {
         state.guardHeldVipAt = now;
       }
-      state.peersReplicateSince =
-          since(!anyPeer(Peer::mayServeUnreplicated), state.peersReplicateSince);
+      state.peersReplicateSince = since(facts.peersReplicate(), state.peersReplicateSince);
       boolean outbid =
           state.vipLeftAt == now && state.faults.keySet().stream().anyMatch(Fault::isOutage);
       if (vip.leftToGuard()

@@ -230,7 +230,10 @@ public final class TrackFileUpdater {
 
   private void updateUnweightedMarker() {
     Boolean wanted = unweightedInDump;
-    if (wanted == null || unweightedMarker == null || closed || files.exists(unweightedMarker) == wanted) {
+    if (wanted == null
+        || unweightedMarker == null
+        || closed
+        || files.exists(unweightedMarker) == wanted) {
       return;
     }
     try {
