@@ -321,7 +321,7 @@ public final class UpstreamDrill {
   }
 
   private void stopDaemon(Machine host) {
-    log.accept("the daemon is told to stop on " + host);
+    log.accept("stopping the daemon on " + host);
     long startMs = Traffic.nowMs();
     site.daemon(host).inject(DaemonFault.STOPPED, 0);
     synchronized (this) {
