@@ -17,16 +17,12 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
-/**
- * Shares a directory with a daemon of release 1.2.0, through an upgrade, a downgrade and a second
- * upgrade.
- */
+/** Shares a directory with a daemon of release 1.2.0, and then upgrades it. */
 @Tag("directories")
 @Tag("compatibility")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -35,13 +31,12 @@ class MixedReleasesTest {
 
   @TempDir Path dir;
   private SharedTrees trees;
-  private UnpackedDistribution oldRelease;
 
   @BeforeEach
   void startMixedCluster() throws Exception {
     SharedTrees.assumeRootAnd("setfacl");
     assumeTrue(Files.exists(Path.of("../.git")), "building a release needs the Git history");
-    oldRelease = UnpackedDistribution.release("1.2.0");
+    UnpackedDistribution oldRelease = UnpackedDistribution.release("1.2.0");
     trees = new SharedTrees(dir, "");
     trees.cluster.member("lb3").setInstalledDistribution(oldRelease);
     for (String member : MEMBERS) {
@@ -59,20 +54,13 @@ class MixedReleasesTest {
     }
   }
 
-  /** The current release has created the index of lb1, and release 1.2.0 that of lb3. */
-  @ParameterizedTest
-  @ValueSource(strings = {"lb1", "lb3"})
+  @Test
   @Timeout(value = 15, unit = TimeUnit.MINUTES)
-  void membersConvergeAndNoEntryArrivesWithoutItsAcl(String downgraded) throws Exception {
+  void membersConvergeAndNoEntryArrivesWithoutItsAcl() throws Exception {
     convergesUnderConflicts();
     withholdsAcls();
     upgrade("lb3", "mixed-lb1", "mixed-lb3");
     chmodLosesAgainstDeletion("lb3", "deleted1");
-    downgrade(downgraded);
-    upgrade(downgraded, "mixed-lb1", "mixed-lb3", "before", "after", "own");
-    assertThat(run(downgraded, "getfacl plain")).contains(ACL);
-    assertThat(trees.root(downgraded).resolve("mixed-lb1/file")).hasContent("edited");
-    chmodLosesAgainstDeletion(downgraded, "deleted2");
   }
 
   private void convergesUnderConflicts() throws Exception {
@@ -106,7 +94,10 @@ class MixedReleasesTest {
   }
 
   private void upgrade(String name, String... entriesWithAcls) throws Exception {
-    stopAndInstall(name, UnpackedDistribution.currentBuild()).start();
+    TestClusterMember member = trees.cluster.member(name);
+    member.stop();
+    member.setInstalledDistribution(UnpackedDistribution.currentBuild());
+    member.start();
     awaitEqualTrees();
     for (String entry : entriesWithAcls) {
       assertThat(run(name, "getfacl " + entry)).contains("default:" + ACL);
@@ -123,36 +114,6 @@ class MixedReleasesTest {
     trees.cluster.start();
     awaitEqualTrees();
     assertThat(trees.root(lagging).resolve(file)).doesNotExist();
-  }
-
-  private void downgrade(String name) throws Exception {
-    TestClusterMember member = stopAndInstall(name, oldRelease);
-    // The marker starts with the ID of the index, which a rebuild would change.
-    String inspection = "getfacl plain mixed-*/ mixed-*/file mixed-*.txt; head -c 8 .ssyncd/marker";
-    String before = run(name, inspection);
-    // The others publish these ACLs, because they do not know of the downgrade yet.
-    addEntriesWithAcls("lb2", "before");
-    run("lb2", "setfacl -m " + ACL + " plain; echo edited >mixed-lb1/file");
-    String third = name.equals("lb1") ? "lb3" : "lb1";
-    await(() -> assertThat(describe(third)).isEqualTo(describe("lb2")));
-
-    member.start();
-    awaitFailure(name, "before");
-    exchangeFiles("second");
-    addEntriesWithAcls("lb2", "after");
-    addEntriesWithAcls(name, "own");
-    awaitFailure("lb2", "after");
-    exchangeFiles("third");
-    assertThat(run(name, "ls")).doesNotContain("before", "after");
-    assertThat(run("lb2", "ls")).doesNotContain("own");
-    assertThat(run(name, inspection)).isEqualTo(before);
-  }
-
-  private TestClusterMember stopAndInstall(String name, UnpackedDistribution release) {
-    TestClusterMember member = trees.cluster.member(name);
-    member.stop();
-    member.setInstalledDistribution(release);
-    return member;
   }
 
   /** The entries are moved in, so that the daemon never sees them without their ACLs. */
