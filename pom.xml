@@ -75,6 +75,7 @@
     <asm.version>9.11.1</asm.version>
     <jackson.version>2.23.1</jackson.version>
     <prometheus.version>1.10.0</prometheus.version>
+    <java-diff-utils.version>4.18</java-diff-utils.version>
     <jspecify.version>1.0.1</jspecify.version>
 
     <!-- Tests and measurements. -->
@@ -102,6 +103,7 @@
     <enforcer-plugin.version>3.6.3</enforcer-plugin.version>
     <extra-enforcer-rules.version>1.12.1</extra-enforcer-rules.version>
     <assembly-plugin.version>3.8.0</assembly-plugin.version>
+    <antrun-plugin.version>3.1.0</antrun-plugin.version>
     <exec-plugin.version>3.6.4</exec-plugin.version>
     <install-plugin.version>3.2.0</install-plugin.version>
     <deploy-plugin.version>3.2.0</deploy-plugin.version>
@@ -350,9 +352,9 @@
         <version>${prometheus.version}</version>
       </dependency>
       <dependency>
-        <groupId>io.prometheus</groupId>
-        <artifactId>prometheus-metrics-instrumentation-jvm</artifactId>
-        <version>${prometheus.version}</version>
+        <groupId>io.github.java-diff-utils</groupId>
+        <artifactId>java-diff-utils</artifactId>
+        <version>${java-diff-utils.version}</version>
       </dependency>
       <dependency>
         <groupId>org.jspecify</groupId>
@@ -537,6 +539,11 @@
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-assembly-plugin</artifactId>
           <version>${assembly-plugin.version}</version>
+        </plugin>
+        <plugin>
+          <groupId>org.apache.maven.plugins</groupId>
+          <artifactId>maven-antrun-plugin</artifactId>
+          <version>${antrun-plugin.version}</version>
         </plugin>
         <plugin>
           <groupId>org.codehaus.mojo</groupId>

@@ -59,6 +59,10 @@
       <artifactId>picocli</artifactId>
     </dependency>
     <dependency>
+      <groupId>io.github.java-diff-utils</groupId>
+      <artifactId>java-diff-utils</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.typesafe</groupId>
       <artifactId>config</artifactId>
     </dependency>
@@ -147,6 +151,44 @@
               <finalName>ssyncd</finalName>
               <appendAssemblyId>false</appendAssemblyId>
               <attach>false</attach>
+            </configuration>
+          </execution>
+        </executions>
+      </plugin>
+      <plugin>
+        <groupId>org.apache.maven.plugins</groupId>
+        <artifactId>maven-antrun-plugin</artifactId>
+        <executions>
+          <execution>
+            <!-- ssyncd runs only on Linux. The native code of every Linux architecture stays. -->
+            <id>drop-native-code-of-other-systems</id>
+            <phase>package</phase>
+            <goals>
+              <goal>run</goal>
+            </goals>
+            <configuration>
+              <target>
+                <macrodef name="keep-linux">
+                  <attribute name="jar"/>
+                  <attribute name="natives"/>
+                  <sequential>
+                    <local name="jar"/>
+                    <pathconvert property="jar">
+                      <fileset dir="${project.build.directory}/ssyncd/lib" includes="@{jar}"/>
+                    </pathconvert>
+                    <zip destfile="${jar}.new" filesonly="true">
+                      <zipfileset src="${jar}" excludes="@{natives}/**" defaultexcludes="false"/>
+                      <zipfileset src="${jar}" includes="@{natives}/*Linux*/** @{natives}/*-linux-*"/>
+                    </zip>
+                    <move file="${jar}.new" tofile="${jar}"/>
+                    <chmod file="${jar}" perm="0644"/>
+                    <touch file="${jar}" datetime="${project.build.outputTimestamp}" pattern="yyyy-MM-dd'T'HH:mm:ssX"/>
+                  </sequential>
+                </macrodef>
+                <keep-linux jar="conscrypt-*.jar" natives="META-INF/native"/>
+                <keep-linux jar="jffi-*-native.jar" natives="jni"/>
+                <keep-linux jar="sqlite-jdbc-*.jar" natives="org/sqlite/native"/>
+              </target>
             </configuration>
           </execution>
         </executions>
