@@ -1,6 +1,7 @@
 package io.ssyncd.node;
 
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -10,20 +11,10 @@ import java.util.stream.Collectors;
  * Describes whether one member could take over after a failover, separately for each checked item,
  * such as a farm, a dataset or the VIP.
  *
- * <p>A member that runs ssyncd 1.0.0 or earlier does not report its readiness, so the readiness is
- * inferred. That detects only these problems:
- *
- * <ul>
- *   <li>The proxy is down, is misconfigured or sends no session events.
- *   <li>A dataset cannot be activated.
- *   <li>keepalived refuses to take the VIP.
- * </ul>
- *
  * @param subjects the readiness of each item. A key is {@code http FARM}, a record kind such as
  *     {@code nft}, a resource of a {@link ClusterService}, or one of this class's constants.
- * @param reported true if the member sent this report, false if it was inferred
  */
-public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean reported) {
+public record MemberReadiness(SortedMap<String, Readiness> subjects) {
 
   /**
    * The key in {@link #subjects} that reports whether keepalived would assign the VIP to this
@@ -59,16 +50,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
 
   /** Creates a member's readiness from the readiness that it reports for each resource. */
   public static MemberReadiness of(Map<String, Readiness> readinessByResource) {
-    return new MemberReadiness(new TreeMap<>(readinessByResource), true);
-  }
-
-  /**
-   * Creates the readiness of a member that runs ssyncd 1.0.0 or earlier. Such a member sends no
-   * readiness report, so the caller passes inferred values.
-   */
-  public static MemberReadiness inferredForLegacyMember(
-      Map<String, Readiness> readinessByResource) {
-    return new MemberReadiness(new TreeMap<>(readinessByResource), /* reported= */ false);
+    return new MemberReadiness(new TreeMap<>(readinessByResource));
   }
 
   /**
@@ -113,7 +95,7 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
   public MemberReadiness with(String resource, Readiness readiness) {
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
     changed.put(resource, readiness);
-    return new MemberReadiness(changed, reported);
+    return new MemberReadiness(changed);
   }
 
   /** Returns a copy without the readiness of the named resource. */
@@ -123,7 +105,17 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects, boolean rep
     }
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
     changed.remove(resource);
-    return new MemberReadiness(changed, reported);
+    return new MemberReadiness(changed);
+  }
+
+  /** Returns the Pound farms on which a fault has the given impact. */
+  public List<String> farmsWithProblem(Readiness.Impact impact) {
+    String prefix = "http ";
+    return subjects.entrySet().stream()
+        .filter(each -> each.getKey().startsWith(prefix))
+        .filter(each -> each.getValue().isProblem() && each.getValue().impact() == impact)
+        .map(each -> each.getKey().substring(prefix.length()))
+        .toList();
   }
 
   /**

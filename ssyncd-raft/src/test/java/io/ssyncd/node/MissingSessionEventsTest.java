@@ -9,15 +9,12 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.node.members.FarmHealth;
-import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.ExecutionException;
-import java.util.function.Predicate;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -64,8 +61,8 @@ class MissingSessionEventsTest {
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.farmEndpoint("d").unreachable = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
-    awaitPublishedHealth("d", health -> health.problems().containsValue(FarmProblemType.AWAY));
+    awaitPublishedImpact("b", Readiness.Impact.NOT_REPLICATED);
+    awaitPublishedImpact("d", Readiness.Impact.OUTAGE);
     cluster.farmEndpoint("a").sendsNoEvents = true;
     cluster.awaitState("c", NodeState.INGESTING);
     assertThat(cluster.log.transfers()).containsExactly("c");
@@ -76,7 +73,7 @@ class MissingSessionEventsTest {
     start("a", "b", "w");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
+    awaitPublishedImpact("b", Readiness.Impact.NOT_REPLICATED);
     cluster.farmEndpoint("a").sendsNoEvents = true;
     time.awaitThat(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
     cluster.farmEndpoint("a").putRecord(session("k", 1));
@@ -172,7 +169,7 @@ class MissingSessionEventsTest {
     start("a", "b", "c");
     cluster.farmEndpoint("b").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.DEAF));
+    awaitPublishedImpact("b", Readiness.Impact.NOT_REPLICATED);
     time.await(cluster.node("a").transfer(null));
     assertThat(cluster.log.leader()).isEqualTo("c");
   }
@@ -186,7 +183,7 @@ class MissingSessionEventsTest {
     start("a", "b");
     cluster.farmEndpoint("b").unreachable = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.AWAY));
+    awaitPublishedImpact("b", Readiness.Impact.OUTAGE);
     assertThatExceptionOfType(ExecutionException.class)
         .isThrownBy(() -> time.await(cluster.node("a").transfer(null)))
         .withCauseInstanceOf(LogUnavailableException.class)
@@ -202,7 +199,7 @@ class MissingSessionEventsTest {
     cluster.hosts.get("b").prepare(F1).unreachable = true;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("b", health -> health.problems().containsValue(FarmProblemType.AWAY));
+    awaitPublishedImpact("b", Readiness.Impact.OUTAGE);
     time.await(cluster.node("a").transfer(null));
     assertThat(cluster.log.leader()).isEqualTo("b");
   }
@@ -216,10 +213,10 @@ class MissingSessionEventsTest {
     start("a", "b", "c");
     cluster.farmEndpoint("c").sendsNoEvents = true;
     cluster.electAndAwaitIngest("a");
-    awaitPublishedHealth("c", health -> health.problems().containsValue(FarmProblemType.DEAF));
+    awaitPublishedImpact("c", Readiness.Impact.NOT_REPLICATED);
     time.awaitThat(() -> rankedWorstFirst("c", "b").equals(List.of("c", "b")));
     cluster.farmEndpoint("c").sendsNoEvents = false;
-    awaitPublishedHealth("c", health -> !health.problems().containsValue(FarmProblemType.DEAF));
+    awaitPublishedImpact("c", Readiness.Impact.NONE);
     cluster.log.isolate("b");
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     time.awaitThat(() -> rankedWorstFirst("b", "c").equals(List.of("b", "c")));
@@ -234,10 +231,8 @@ class MissingSessionEventsTest {
         .toList();
   }
 
-  /**
-   * Waits until the farm health in the member's published status message satisfies the predicate.
-   */
-  private void awaitPublishedHealth(String member, Predicate<FarmHealth> condition) {
+  /** Waits until the member's status message reports the given impact for its farm. */
+  private void awaitPublishedImpact(String member, Readiness.Impact impact) {
     time.awaitThat(
         () ->
             cluster.logs.get("a").members().stream()
@@ -245,6 +240,8 @@ class MissingSessionEventsTest {
                 .map(known -> MemberStatusCodec.decode(known.notice()))
                 .anyMatch(
                     statusMessage ->
-                        statusMessage != null && condition.test(statusMessage.health())));
+                        statusMessage != null
+                            && statusMessage.readiness().readinessFor("http f1").impact()
+                                == impact));
   }
 }

@@ -5,7 +5,6 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.LogMember;
-import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
@@ -44,14 +43,15 @@ class PoundRejectingSessionsTest {
    */
   private void makeUnprepared(String member) {
     cluster.farmEndpoint(member).unprepared = UNPREPARED_WARNING;
-    time.awaitThat(() -> reportedProblem(member) == FarmProblemType.UNPREPARED);
+    time.awaitThat(() -> reportedProblem(member) == Readiness.Impact.STATE_LOST);
   }
 
-  private FarmProblemType reportedProblem(String member) {
+  private Readiness.Impact reportedProblem(String member) {
     return cluster.logs.get("a").members().stream()
         .filter(known -> known.name().equals(member))
-        .map(known -> MemberStatusCodec.decode(known.notice()).health().problems().get("f1"))
+        .map(known -> MemberStatusCodec.decode(known.notice()))
         .filter(Objects::nonNull) // the member's status message may not have arrived yet
+        .map(message -> message.readiness().readinessFor("http f1").impact())
         .findFirst()
         .orElse(null);
   }
@@ -168,7 +168,7 @@ class PoundRejectingSessionsTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCount("b", 1);
     cluster.farmEndpoint("d").sendsNoEvents = true;
-    time.awaitThat(() -> reportedProblem("d") == FarmProblemType.DEAF);
+    time.awaitThat(() -> reportedProblem("d") == Readiness.Impact.NOT_REPLICATED);
     makeUnprepared("b");
     assertThat(sortedWorstSuccessorFirst("b", "c", "d")).containsExactly("d", "b", "c");
 

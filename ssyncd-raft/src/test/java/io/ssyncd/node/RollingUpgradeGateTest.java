@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.node.members.ClusterMemberView;
+import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.RollingUpgradeGate;
+import io.ssyncd.node.members.StatusMessages;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.HttpKey;
-import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
@@ -18,6 +18,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.table.SessionTable;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -26,9 +27,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests that a new entry format is written to the log only after every member can read it. */
 class RollingUpgradeGateTest {
-  private static final HttpSession LABELLED =
-      new HttpSession(
-          new HttpKey("f1", 0x8000_0050L, 7, Bytes.utf8("k")), 9, Bytes.utf8("10.0.0.1"), 1);
 
   /**
    * An encoded member status message from a release that supports none of the newer record formats.
@@ -50,14 +48,6 @@ class RollingUpgradeGateTest {
     }
   }
 
-  private boolean readsLabels(String leader) {
-    return cluster.farmEndpoint(leader).intake.readsLabels();
-  }
-
-  private void awaitGateOpen(String leader) {
-    time.awaitThat(() -> readsLabels(leader));
-  }
-
   /** Waits until member "a" has received a status message from the given member. */
   private void awaitStatusMessage(String member) {
     time.awaitThat(
@@ -73,39 +63,17 @@ class RollingUpgradeGateTest {
     cluster.electAndAwaitIngest("a");
     awaitStatusMessage("b");
     awaitStatusMessage("c");
-    assertThat(readsLabels("a")).as("the witness has not spoken").isFalse();
-    assertThat(cluster.node("a").status().awaited()).as("it may come yet").isEmpty();
     RollingUpgradeGate gate = gate("a");
-    long later = time.runtime().nanoTime() + RollingUpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
-    assertThat(gate.membersBlockingUpgrade(true, later)).containsExactly("w");
-    assertThat(gate.membersBlockingUpgrade(false, later)).as("the leader says so").isEmpty();
+    assertThat(gate.membersBlockingUpgrade(true)).as("no new format is needed yet").isEmpty();
+    assertThat(gate.mayPropose(Kind.CUSTOM)).as("the witness has not reported").isFalse();
+    assertThat(gate.membersBlockingUpgrade(true)).containsExactly("w");
+    assertThat(gate.membersBlockingUpgrade(false)).as("only the leader lists it").isEmpty();
 
     start("w");
-    awaitGateOpen("a");
+    time.awaitThat(() -> gate.mayPropose(Kind.CUSTOM));
     cluster.log.isolate("b");
-    assertThat(readsLabels("a")).as("it has said so").isTrue();
-    assertThat(cluster.node("a").status().awaited()).isEmpty();
-  }
-
-  @Test
-  void newLeaderDisablesStableServiceIdsIfAMemberWasDowngraded() throws Exception {
-    cluster = new TestCluster(time, directory, "a", "b", "c");
-    start("a", "b", "c");
-    cluster.electAndAwaitIngest("a");
-    awaitGateOpen("a");
-    cluster.stop("c");
-    cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
-    assertThat(readsLabels("a")).as("this term may have written some").isTrue();
-
-    cluster.electAndAwaitIngest("b");
-    assertThat(readsLabels("b")).isFalse();
-    assertThat(cluster.node("b").status().awaited()).containsExactly("c");
-    assertThat(cluster.node("a").status().awaited()).containsExactly("c");
-    assertThat(cluster.hasWarning("b", WarningCode.LAG)).isFalse();
-
-    start("c");
-    awaitGateOpen("b");
-    assertThat(cluster.node("b").status().awaited()).isEmpty();
+    assertThat(gate.mayPropose(Kind.CUSTOM)).isTrue();
+    assertThat(gate.membersBlockingUpgrade(true)).isEmpty();
   }
 
   @Test
@@ -121,7 +89,7 @@ class RollingUpgradeGateTest {
     assertThat(table.forms()).isEmpty();
 
     start("c");
-    awaitGateOpen("a");
+    time.awaitThat(() -> cluster.node("a").status().awaited().isEmpty());
     assertThat(
             time.awaitDone(
                 cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F1))))
@@ -131,33 +99,39 @@ class RollingUpgradeGateTest {
     assertThat(table.clearedOrPurgedAtMs(Scope.farm("f1"))).isPresent();
   }
 
+  /** A member of 1.3.0 takes a peer without these codes and fields for an older release. */
   @Test
-  void allowsStableServiceIdsIfAlreadyInUse() throws Exception {
-    cluster = new TestCluster(time, directory, "a", "b", "c");
-    start("a", "b");
+  void everyStatusMessageCarriesTheProofOfAnUpgrade() throws Exception {
+    cluster = new TestCluster(time, directory, "a", "b", "w");
+    start("a", "b", "w");
+    List<byte[]> messages = new ArrayList<>();
+    for (String name : List.of("a", "b", "w")) {
+      awaitStatusMessage(name);
+      cluster.logs.get(name).rewriteNotice =
+          message -> {
+            messages.add(message);
+            return message;
+          };
+    }
+    cluster.logs.get("a").members().forEach(member -> messages.add(member.notice()));
     cluster.electAndAwaitIngest("a");
-    assertThat(readsLabels("a")).isFalse();
-    cluster.farmEndpoint("a").putRecord(LABELLED);
-    cluster.awaitSessionCount("b", 1);
-    assertThat(readsLabels("a")).as("looked at once a term").isFalse();
 
-    cluster.electAndAwaitIngest("b");
-    assertThat(readsLabels("b")).isTrue();
-    RollingUpgradeGate gate = gate("b");
-    long later = time.runtime().nanoTime() + RollingUpgradeGate.UNREACHABLE_GRACE_PERIOD.toNanos();
-    assertThat(gate.membersBlockingUpgrade(true, later))
-        .as("nobody has records of another kind")
-        .isEmpty();
-    assertThat(gate.mayPropose(Kind.CUSTOM)).isFalse();
-    long now = time.runtime().nanoTime();
-    assertThat(gate.membersBlockingUpgrade(true, now))
-        .as("now somebody has, who waits")
-        .containsExactly("c");
+    assertThat(messages)
+        .hasSizeGreaterThan(3)
+        .allSatisfy(
+            message -> {
+              assertThat(StatusMessages.fieldsOf(message))
+                  .containsKeys(
+                      StatusMessages.READINESS,
+                      StatusMessages.LAST_SERVED,
+                      StatusMessages.STICK_CLOCK);
+              // LABELS, IDENTITY and CLEAR_OR_PURGE_TIMES.
+              assertThat(MemberStatusCodec.decode(message).supportedFormats())
+                  .contains(1, 126, EntryCodec.CLEAR_OR_PURGE_TIMES);
+            });
   }
 
-  /**
-   * Creates a new upgrade gate over the member's state, so that the gate's grace period starts now.
-   */
+  /** Creates a new upgrade gate over the member's state. */
   private RollingUpgradeGate gate(String member) {
     ClusterMemberView members =
         new ClusterMemberView(

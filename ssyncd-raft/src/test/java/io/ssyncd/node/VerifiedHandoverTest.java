@@ -14,9 +14,6 @@ import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
-import io.ssyncd.node.members.MemberStatusCodec;
-import io.ssyncd.node.members.MemberStatusMessage;
-import io.ssyncd.node.members.StatusMessages;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.io.IOException;
@@ -451,48 +448,6 @@ class VerifiedHandoverTest {
                 });
     assertThat(report.text()).contains("the handover back to a failed", "probe web failed");
     time.awaitThat(() -> isMarked("a", "b") && holder.equals("b"));
-  }
-
-  @Test
-  void anOlderSuccessorThatDoesNotWatchTheVipPassesByItsProbes() throws Exception {
-    start(true, "a", "b", "c");
-    cluster.stop("b");
-    cluster.vip = List.of();
-    cluster.probes = name -> NodeConfig.Probes.NONE;
-    cluster.start("b");
-    cluster.logs.get("b").rewriteNotice = VerifiedHandoverTest::asOlderRelease;
-    cluster.farmEndpoint("a").putRecord(session("k2", 2));
-    cluster.awaitSessionCountOnAll(2);
-    time.awaitThat(
-        () ->
-            statusOf("b", "a").reachable()
-                && !statusOf("b", "a").readiness().reported()
-                && cluster.node("a").checkLeadershipTransfer("b").verdict() == Verdict.PROCEED);
-    failingOnVip.add("b");
-    assertThat(cluster.node("a").verifiedHandovers().handOver("b", step -> {}).text())
-        .contains("probe web failed on the VIP", "a is serving again");
-    failingOnVip.clear();
-    HandoverReport report = cluster.node("a").verifiedHandovers().handOver("b", step -> {});
-    assertThat(report.outcome()).as(report.text()).isEqualTo(Outcome.PASSED);
-    assertServing("b");
-  }
-
-  private static byte[] asOlderRelease(byte[] notice) {
-    MemberStatusMessage its = MemberStatusCodec.decode(notice);
-    return MemberStatusCodec.encode(
-        StatusMessages.ofFirstRelease(
-            its.appliedIndex(),
-            its.state(),
-            its.holdsVip(),
-            its.servedWithoutQuorum(),
-            its.startedMs(),
-            its.health(),
-            its.configurations(),
-            its.purgedIndex(),
-            its.stateDigest(),
-            its.supportedFormats(),
-            its.maintenance(),
-            its.services()));
   }
 
   @Test

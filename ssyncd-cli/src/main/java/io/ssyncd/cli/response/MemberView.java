@@ -116,7 +116,7 @@ public record MemberView(
     static ReadinessView of(MemberReadiness readiness) {
       return new ReadinessView(
           readiness.worstProblemState().jsonName(),
-          Optional.of(readiness.reported()),
+          Optional.of(true),
           readiness.subjects().entrySet().stream()
               .map(each -> ComponentReadiness.of(each.getKey(), each.getValue()))
               .toList());

@@ -35,8 +35,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>A standby neither writes nor forwards stick entries from the start of that promotion until
  *       it has copied the clock, because it cannot compare their times. It waits at most 30 s for
  *       the first converted entries, and 5 min in all.
- *   <li>A leader that gets the VIP later than that repeats its promotion first, unless a member of
- *       1.2.0 requires the conversion at once.
+ *   <li>A leader that gets the VIP later than that repeats its promotion first.
  *   <li>If a leader dies while it sets entries back, the next one sets back only those that lie in
  *       the future. The other entries can expire late by the size of the step.
  * </ul>
@@ -54,7 +53,7 @@ public final class StickTableClock {
       Lists.filter(List.of(Kind.values()), Kind::ignoresClockSteps).get(0);
 
   /** A member publishes this value and uses cluster time until it leads or copies the clock. */
-  static final long UNKNOWN = Long.MIN_VALUE;
+  static final long UNKNOWN = MemberStatusMessage.UNKNOWN_CLOCK;
 
   /** In place of {@link #UNKNOWN}, a member publishes this plus the offset of its saved clock. */
   private static final long SAVED = Long.MIN_VALUE / 2;
@@ -169,8 +168,8 @@ public final class StickTableClock {
   private @Nullable Long savedClockOf(MemberInfo info) {
     MemberStatusMessage status = info.statusMessage();
     ClockOffset wall = info.member().clock();
-    Long published = status == null ? null : status.stickClockAheadMs();
-    return wall == null || published == null || published == UNKNOWN || published >= LEAST_KNOWN
+    long published = status == null ? UNKNOWN : status.stickClockAheadMs();
+    return wall == null || published == UNKNOWN || published >= LEAST_KNOWN
         ? null
         : host.steppedMillis() + wall.ahead().toMillis() + (published - SAVED);
   }
@@ -203,15 +202,14 @@ public final class StickTableClock {
     members = current;
     long before = aheadMs;
     long clusterMs = host.steppedMillis() - host.offsetFromClusterTimeMillis();
-    aheadMs = known ? aheadMs : hasOlderMember() ? host.steppedMillis() : guess(clusterMs);
+    aheadMs = known ? aheadMs : guess(clusterMs);
     boolean starting = !known;
     settledEpoch = starting ? 0 : settledEpoch;
     boolean disputed = false;
     for (MemberInfo each : members) {
       MemberStatusMessage status = each.statusMessage();
       ClockOffset wall = each.member().clock();
-      Long published = status == null ? null : status.stickClockAheadMs();
-      long behindMs = published == null ? 0 : published;
+      long behindMs = status == null ? UNKNOWN : status.stickClockAheadMs();
       if (status == null || wall == null || behindMs < LEAST_KNOWN || !each.member().reachable()) {
         continue;
       }
@@ -223,18 +221,12 @@ public final class StickTableClock {
               && (status.state() == NodeState.INGESTING
                   || (convertedEpoch != 0 && status.state() == NodeState.VERIFIED));
       leaderWallBehindMs = leads ? Math.max(0, behindMs) : leaderWallBehindMs;
-      if (!name.equals(self) && (leads || (starting && published != null))) {
+      if (!name.equals(self) && (leads || starting)) {
         long measuredMs = host.steppedMillis() + wall.ahead().toMillis() + behindMs;
         long changeMs = Math.abs(measuredMs - aheadMs);
         disputed = changeMs > Math.max(SLACK_MS, wall.error().toMillis());
-        boolean isClusterTime = Math.abs(measuredMs - clusterMs) < JUMP_MS;
-        boolean converted = isClusterTime || (usesWallClock && hasOlderMember());
-        // An older leader publishes no steps. It follows forward ones, and hides backward ones.
-        boolean confirmed =
-            host.steadyMillis() - agreedAtMs >= CONFIRMATION_MS
-                && (published != null
-                    || changeMs < JUMP_MS
-                    || (isClusterTime && measuredMs > aheadMs));
+        boolean converted = Math.abs(measuredMs - clusterMs) < JUMP_MS;
+        boolean confirmed = host.steadyMillis() - agreedAtMs >= CONFIRMATION_MS;
         // A starting member prefers the copy that is closest to cluster time, in case of a step.
         boolean closer = !known || Math.abs(measuredMs - clusterMs) < Math.abs(aheadMs - clusterMs);
         boolean accepted = starting ? closer : confirmed || (converted && !name.equals(leader));
@@ -260,7 +252,7 @@ public final class StickTableClock {
       differing += wall != null && Math.abs(wall.ahead().toMillis() - ms) >= JUMP_MS ? 1 : 0;
       leading = each.member().role() == Role.LEADER ? each : leading;
     }
-    mayBeOutvoted = differing > (hasOlderMember() ? 0 : 1);
+    mayBeOutvoted = differing > 1;
     convertedEpoch = mayBeOutvoted ? convertedEpoch : 0;
     if (epoch != observedEpoch) {
       observedEpoch = epoch;
@@ -290,9 +282,7 @@ public final class StickTableClock {
 
   /** Returns whether a new leader with this wall clock converts the entries by a step. */
   private boolean prevails(long leaderWallMs, long entriesMs) {
-    return hasOlderMember()
-        ? Math.abs(leaderWallMs - entriesMs) >= JUMP_MS
-        : countNear(leaderWallMs) > Math.max(countNear(entriesMs), 1);
+    return countNear(leaderWallMs) > Math.max(countNear(entriesMs), 1);
   }
 
   /** Detects the first batch of a conversion. Call on the applying thread for each log entry. */
@@ -330,7 +320,7 @@ public final class StickTableClock {
 
   /**
    * Returns how far a new leader must set this clock and all entries back. It changes to its wall
-   * clock if that is close, if more members agree with it, or if an older release expects that.
+   * clock if that is close, or if more members agree with it.
    */
   synchronized long beginTerm(long epoch) {
     known = true;
@@ -341,8 +331,7 @@ public final class StickTableClock {
     // Once the members have stopped waiting in this epoch, a step needs a repeated promotion. That
     // one converts even after a slow restore, because it would otherwise repeat for ever.
     boolean followersWait = epoch != settledEpoch || converting || members.size() == 1;
-    boolean change =
-        Math.abs(ms) < JUMP_MS || (followersWait && countNear(0) > votesToKeep) || hasOlderMember();
+    boolean change = Math.abs(ms) < JUMP_MS || (followersWait && countNear(0) > votesToKeep);
     converting = false;
     holdProposalsIf(change && Math.abs(ms) >= JUMP_MS);
     return change && Math.abs(ms) > SLACK_MS ? ms : 0;
@@ -395,11 +384,9 @@ public final class StickTableClock {
     if (!info.member().name().equals(member) || status == null || wall == null) {
       return false;
     }
-    Long published = status.stickClockAheadMs();
-    // An older release follows the leader's wall clock.
-    return published == null
-        || (published >= LEAST_KNOWN
-            && Math.abs(wall.ahead().toMillis() + published - aheadOfWallMs()) < JUMP_MS);
+    long published = status.stickClockAheadMs();
+    return published >= LEAST_KNOWN
+        && Math.abs(wall.ahead().toMillis() + published - aheadOfWallMs()) < JUMP_MS;
   }
 
   /** Converts the next log entry's wall-clock time. The bounds cover a step not yet published. */
@@ -412,10 +399,5 @@ public final class StickTableClock {
   private int countNear(long ms) {
     List<ClockOffset> walls = Lists.map(members, each -> each.member().clock());
     return Lists.filter(walls, wall -> Math.abs(wall.ahead().toMillis() - ms) < JUMP_MS).size();
-  }
-
-  private boolean hasOlderMember() {
-    List<MemberStatusMessage> all = Lists.map(members, MemberInfo::statusMessage);
-    return Lists.any(all, status -> status.stickClockAheadMs() == null);
   }
 }

@@ -150,8 +150,7 @@ public final class LeaderFeed {
             FeedIntake.MAX_KEYS,
             local.counters(),
             ingest::onChangesQueued,
-            () -> loop.execute(this::onProxyRestarted),
-            ingest::clusterSupportsStablePoundServiceIds);
+            () -> loop.execute(this::onProxyRestarted));
     this.rebase = rebase;
     this.merged =
         new ForwardedRecordWriter(

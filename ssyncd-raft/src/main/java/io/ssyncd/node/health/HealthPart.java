@@ -470,16 +470,8 @@ public final class HealthPart implements Health {
     if (records == 0) {
       return Readiness.READY;
     }
-    // Ignore the backlog of sessions to forward if the leader runs ssyncd 1.0.0, because that
-    // release never accepts sessions from a standby. Such a leader is recognised by its status
-    // message, which contains no readiness.
-    boolean leaderMerges =
-        cluster
-            .members()
-            .find(context.raft().status().leader())
-            .filter(leader -> leader.readiness().reported())
-            .isPresent();
-    return !leaderMerges
+    // Without a leader, the backlog is only a consequence of a fault that has its own warning.
+    return cluster.members().find(context.raft().status().leader()).isEmpty()
         ? Readiness.READY
         : Readiness.catchingUp(
             "sessions that were created on a standby are still being merged into the replicated"

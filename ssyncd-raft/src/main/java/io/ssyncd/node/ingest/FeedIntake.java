@@ -60,7 +60,6 @@ public final class FeedIntake implements PollingIntake {
   private final IngestQueueCounters counters;
   private final Runnable onChangeQueued;
   private final Runnable onReplaced;
-  private final BooleanSupplier readsLabels;
 
   private final FairQueue<Object, Mutation> pending =
       new FairQueue<>(
@@ -93,8 +92,6 @@ public final class FeedIntake implements PollingIntake {
    * @param onChangeQueued called on the source's thread after a change is queued
    * @param onReplaced called on the source's thread when the proxy has restarted or a kernel table
    *     needs its records written back
-   * @param readsLabels whether all members can read session keys that name a Pound service by a
-   *     stable ID (label) instead of by its position in pound.cfg
    */
   public FeedIntake(
       String name,
@@ -102,15 +99,13 @@ public final class FeedIntake implements PollingIntake {
       int maxKeys,
       IngestQueueCounters counters,
       Runnable onChangeQueued,
-      Runnable onReplaced,
-      BooleanSupplier readsLabels) {
+      Runnable onReplaced) {
     this.name = name;
     this.table = table;
     this.maxKeys = maxKeys;
     this.counters = counters;
     this.onChangeQueued = onChangeQueued;
     this.onReplaced = onReplaced;
-    this.readsLabels = readsLabels;
   }
 
   /**
@@ -238,7 +233,7 @@ public final class FeedIntake implements PollingIntake {
 
   @Override
   public boolean readsLabels() {
-    return readsLabels.getAsBoolean();
+    return true;
   }
 
   @Override

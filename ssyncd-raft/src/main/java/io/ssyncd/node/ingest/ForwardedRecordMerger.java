@@ -53,8 +53,7 @@ public final class ForwardedRecordMerger {
             FeedIntake.MAX_KEYS,
             counters,
             ingest::onChangesQueued,
-            () -> {},
-            ingest::clusterSupportsStablePoundServiceIds);
+            () -> {});
     intake.setRecordFilter(record -> Optional.of(record).filter(this::shouldMerge));
     ingest.addHighPriorityQueue(intake);
   }
@@ -135,17 +134,13 @@ public final class ForwardedRecordMerger {
   private CompletableFuture<Boolean> commit(List<SessionRecord> records) {
     long refusedBefore = counters.refusedRecordCount();
     for (SessionRecord record : records) {
-      if (!isSupportedByAllMembers(record) || !intake.enqueueIfNewer(new Mutation.Put(record))) {
+      if (!ingest.isSupportedByAllMembers(record.key().kind())
+          || !intake.enqueueIfNewer(new Mutation.Put(record))) {
         return CompletableFuture.completedFuture(false);
       }
     }
     return ingest
         .whenDrained(intake)
         .thenApply(drained -> !intake.isClosed() && counters.refusedRecordCount() == refusedBefore);
-  }
-
-  private boolean isSupportedByAllMembers(SessionRecord record) {
-    return ingest.isSupportedByAllMembers(record.key().kind())
-        && (!record.key().isLabelled() || ingest.clusterSupportsStablePoundServiceIds());
   }
 }

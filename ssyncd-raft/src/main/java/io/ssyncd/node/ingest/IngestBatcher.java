@@ -142,14 +142,6 @@ public final class IngestBatcher {
     this.builder = new BatchBuilder(maxBatchBytes, EntryCodec.MAX_MUTATIONS);
   }
 
-  /**
-   * Returns whether all members can read session keys that name a Pound service by a stable ID
-   * (label) instead of by its position in pound.cfg. Thread-safe.
-   */
-  public boolean clusterSupportsStablePoundServiceIds() {
-    return gate.mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
-  }
-
   /** Returns whether every member's software version supports a record kind. Thread-safe. */
   boolean isSupportedByAllMembers(Kind kind) {
     return gate.mayPropose(kind);

@@ -29,13 +29,7 @@ public final class QueuedRecordImport extends RecordImport {
     this.ingest = ingest;
     this.intake =
         new FeedIntake(
-            name,
-            table,
-            FeedIntake.MAX_KEYS,
-            counters,
-            ingest::onChangesQueued,
-            () -> {},
-            ingest::clusterSupportsStablePoundServiceIds);
+            name, table, FeedIntake.MAX_KEYS, counters, ingest::onChangesQueued, () -> {});
     ingest.addQueue(intake);
   }
 

@@ -37,10 +37,6 @@ import org.jspecify.annotations.Nullable;
  * outage, and longer while an API moves the VIP. A rollback waits up to 5 s for the origin's
  * dataset replicas. An origin that then fails the verification is marked too. An origin that was
  * already marked loses its mark only if every configured probe was verified.
- *
- * <p>A successor that runs 1.1.0 or older gets 1 s more, and is never marked. If it does not watch
- * the VIP, it counts as the holder once it is promoted and no other member holds the VIP. If such a
- * member leads, the requesting member verifies in its place.
  */
 final class HandoverAttempt {
   private static final long PROBE_INTERVAL = 100;
@@ -62,9 +58,6 @@ final class HandoverAttempt {
 
   /** A service on a dataset starts only when the successor has made the dataset writable. */
   private static final long DATASET_INTERRUPTION = 30_000;
-
-  /** How old the status message of a member before release 1.2.0 may be. */
-  private static final long STATUS_DELAY = 1_000;
 
   /** Covers the datasets' two timeouts of a minute each. */
   private static final long TRANSFER_TIMEOUT = 150_000;
@@ -186,7 +179,7 @@ final class HandoverAttempt {
 
   private @Nullable HandoverReport onPassed(boolean comeBack) throws InterruptedException {
     String missing = run.observationOf(standby).missing();
-    Boolean complete = trials.isSupportedBy(standby) ? Boolean.valueOf(missing.isEmpty()) : null;
+    boolean complete = missing.isEmpty();
     if (unchecked != null) {
       record(Outcome.UNCHECKED, unchecked, complete);
       return run.report(
@@ -246,10 +239,7 @@ final class HandoverAttempt {
 
   private HandoverReport onFailed(String cause) throws InterruptedException {
     Observation last = run.observationOf(standby);
-    Boolean complete =
-        trials.isSupportedBy(standby) && last.promoted()
-            ? Boolean.valueOf(last.missing().isEmpty())
-            : null;
+    Boolean complete = last.promoted() ? Boolean.valueOf(last.missing().isEmpty()) : null;
     // Clients may be waiting, so the rollback does not wait for the response.
     CompletableFuture<Observation> marking = trials.send(standby, Step.FAIL, cause);
     String back = giveBack(/* urgent= */ true);
@@ -273,15 +263,11 @@ final class HandoverAttempt {
               origin,
               interruption.toMillis() / 1e3));
     }
-    boolean marked =
-        trials.isSupportedBy(standby) && marking.isDone() && !marking.isCompletedExceptionally();
+    boolean marked = marking.isDone() && !marking.isCompletedExceptionally();
     text.append(
         marked
             ? " " + standby + " is not ready until ssyncdctl drill or a switch to it succeeds."
-            : " "
-                + standby
-                + " could not be marked as not ready, because it is unreachable or runs an older"
-                + " release.");
+            : " " + standby + " could not be marked as not ready, because it is unreachable.");
     return run.report(Outcome.FAILED, text.toString());
   }
 
@@ -366,14 +352,13 @@ final class HandoverAttempt {
         Math.max(
             datasets ? DATASET_INTERRUPTION : 0,
             startsOnPromotion ? handovers.settings().deadline() : 0);
-    boolean outdated = !trials.isSupportedBy(from) || !trials.isSupportedBy(to);
     HandoverVerification verification =
         new HandoverVerification(
             handovers.settings(),
             from,
             to,
             baseline.probes().stream().map(Probe::name).collect(Collectors.toSet()),
-            Math.max(limit, startupTime) + baseline.latency() + (outdated ? STATUS_DELAY : 0),
+            Math.max(limit, startupTime) + baseline.latency(),
             run.now());
     if (to.equals(origin) && !addressMoved) {
       // While the API is down, a mark would make the origin give up the address that still works.

@@ -28,7 +28,6 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Starts one {@link HandoverRun} at a time on the leader, and lets the requesting member poll it.
- * If the leader runs a release before 1.2.0, the requesting member runs it instead.
  */
 final class HandoverCoordinator implements VerifiedHandovers, AutoCloseable {
   private static final Duration POLL = Duration.ofMillis(100);
@@ -99,7 +98,7 @@ final class HandoverCoordinator implements VerifiedHandovers, AutoCloseable {
   private @Nullable String sendToAll(Request request) {
     List<CompletableFuture<HandoverReport>> reports =
         raft.members().stream()
-            .filter(member -> member.reachable() && trials.isSupportedBy(member.name()))
+            .filter(member -> member.reachable())
             .map(member -> send(member.name(), request, "", null, Duration.ZERO))
             .toList();
     // A member that does not respond must not block the handover away from it.
@@ -142,7 +141,7 @@ final class HandoverCoordinator implements VerifiedHandovers, AutoCloseable {
       while (true) {
         String leader = raft.status().leader();
         if (!started) {
-          runner = leader != null && trials.isSupportedBy(leader) ? leader : self;
+          runner = leader != null ? leader : self;
         }
         HandoverReport report =
             runtime.join(
@@ -233,15 +232,10 @@ final class HandoverCoordinator implements VerifiedHandovers, AutoCloseable {
 
   private HandoverReport start(String id, @Nullable String successor, Duration timeout) {
     Facts facts = handovers.collector().collectForPlannedHandover();
-    String leader = facts.raft().leader();
-    boolean mayRun =
-        facts.raft().leads()
-            ? !handovers.settings().witness()
-            : leader != null && !trials.isSupportedBy(leader);
-    if (closed || leader == null || !mayRun) {
+    if (closed || !facts.raft().leads() || handovers.settings().witness()) {
       return HandoverReport.of(Outcome.SKIPPED, "no balancer is the leader");
     }
-    HandoverRun run = new HandoverRun(runtime, handovers, trials, probes, leader);
+    HandoverRun run = new HandoverRun(runtime, handovers, trials, probes, self);
     if (runs.size() >= MAX_RUNS_KEPT) {
       runs.remove(runs.keySet().iterator().next());
     }

@@ -106,7 +106,7 @@ final class HandoverPreparation {
               if (error != null) {
                 log.warn(
                     "HAProxy's latest changes could not be committed before a handover, reload or"
-                        + " stop, or the leader runs a release before 1.2.0 ({}). Cleared entries"
+                        + " stop ({}). Cleared entries"
                         + " may return, and run-time changes may be replicated late.",
                     error.toString());
               }

@@ -5,7 +5,6 @@ import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.MemberReadiness;
-import io.ssyncd.node.NodeState;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
@@ -374,21 +373,6 @@ final class HandoverRun {
       if (holds && known.member().reachable()) {
         holders.add(name);
       }
-    }
-    // An older leader that does not watch the VIP never reports that it holds it. One that does
-    // watch it ingests only while it holds it.
-    String leader = leader();
-    if (holders.isEmpty()
-        && leader != null
-        && !trials.isSupportedBy(leader)
-        && trials
-            .members()
-            .find(leader)
-            .filter(known -> known.member().reachable())
-            .map(known -> known.statusMessage())
-            .filter(its -> its.state() == NodeState.INGESTING)
-            .isPresent()) {
-      holders.add(leader);
     }
     return holders;
   }

@@ -4,12 +4,10 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.base.ServingRecord;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.FloatingIp.Move;
@@ -75,33 +73,14 @@ record HandoverTrials(
     return HandoverMessage.encode(tag, fields.toArray());
   }
 
-  /** Returns whether the member takes part in trials, as releases before 1.2.0 do not. */
-  boolean isSupportedBy(String member) {
-    return member.equals(config.name())
-        || members.find(member).filter(ClusterMemberView.MemberInfo::verifiesHandovers).isPresent();
-  }
-
-  /**
-   * Applies a step on a member, which may be this one. An older member is observed through its last
-   * status message.
-   */
+  /** Applies a step on a member, which may be this one. */
   CompletableFuture<Observation> send(String member, Step step, String cause) {
     if (member.equals(config.name())) {
       return apply(member, step, cause);
     }
-    if (isSupportedBy(member)) {
-      return raft.ask(
-              member, HandoverMessage.encode(MemberRequest.TRY_SUCCESSOR.tag(), step, cause))
-          .thenApply(HandoverMessage::new)
-          .thenApply(
-              in -> new Observation(in.flag(), in.flag(), in.flag(), in.text(), readMove(in)));
-    }
-    MemberStatusMessage its =
-        members.find(member).map(ClusterMemberView.MemberInfo::statusMessage).orElse(null);
-    boolean promoted =
-        its != null && (its.state() == NodeState.VERIFIED || its.state() == NodeState.INGESTING);
-    return completedFuture(
-        new Observation(true, its != null && its.holdsVip(), promoted, "", Move.NONE));
+    return raft.ask(member, HandoverMessage.encode(MemberRequest.TRY_SUCCESSOR.tag(), step, cause))
+        .thenApply(HandoverMessage::new)
+        .thenApply(in -> new Observation(in.flag(), in.flag(), in.flag(), in.text(), readMove(in)));
   }
 
   /** Only a member with a script for a floating IP sends these fields. */

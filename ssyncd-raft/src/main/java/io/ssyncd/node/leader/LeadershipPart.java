@@ -6,6 +6,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.MemberContext;
@@ -14,7 +15,6 @@ import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.handover.VerifiedHandovers;
 import io.ssyncd.node.health.Health;
-import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.policy.Decision;
@@ -388,7 +388,7 @@ public final class LeadershipPart implements Leadership {
 
   private void addWarningIfProxySendsNoEvents(Facts facts, Decision decision, List<Warning> found) {
     List<String> farms =
-        FarmHealth.of(facts.local().readiness()).farmsWithProblem(FarmHealth.FarmProblemType.DEAF);
+        facts.local().readiness().farmsWithProblem(Readiness.Impact.NOT_REPLICATED);
     if (farms.isEmpty()) {
       return;
     }

@@ -110,14 +110,9 @@ public final class ClusterMemberView {
       return statusMessage != null && statusMessage.holdsVip();
     }
 
-    /** Returns whether the member is known to run a release that verifies handovers. */
-    public boolean verifiesHandovers() {
-      return statusMessage != null && statusMessage.lastServedMs() != null;
-    }
-
     private @Nullable Instant lastServed() {
-      Long ms = statusMessage == null ? null : statusMessage.lastServedMs();
-      return ms == null || ms == 0 ? null : Instant.ofEpochMilli(ms);
+      long ms = statusMessage == null ? 0 : statusMessage.lastServedMs();
+      return ms == 0 ? null : Instant.ofEpochMilli(ms);
     }
 
     MemberDetails toMemberDetails(@Nullable Duration sinceLastContact, Instant now) {
@@ -137,10 +132,6 @@ public final class ClusterMemberView {
       }
       long itsNowMs = now.plus(clock.ahead()).toEpochMilli();
       return Duration.ofMillis(Math.max(0, itsNowMs - statusMessage.startedMs()));
-    }
-
-    FarmHealth reportedFarmHealth() {
-      return statusMessage == null ? FarmHealth.GOOD : statusMessage.health();
     }
   }
 
@@ -306,7 +297,7 @@ public final class ClusterMemberView {
   public MemberReadiness readinessIncludingReplicationLag(MemberInfo member) {
     MemberReadiness its = member.readiness();
     MemberStatusMessage statusMessage = member.statusMessage();
-    if (statusMessage == null || !its.reported() || member.member().witness()) {
+    if (statusMessage == null || member.member().witness()) {
       return its;
     }
     long lagMs = replicationLagMs(statusMessage.appliedIndex(), statusMaxAge);

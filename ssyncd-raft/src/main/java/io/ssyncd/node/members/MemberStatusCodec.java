@@ -6,6 +6,7 @@ import static io.ssyncd.node.members.ReadinessCodec.readText;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.node.vip.VrrpReport;
 import io.ssyncd.session.Bytes;
@@ -36,16 +37,12 @@ public final class MemberStatusCodec {
   private static final int STATE = 2;
   private static final int HOLDS_VIP = 3;
   private static final int STARTED = 4;
-  private static final int FARM_PROBLEM = 6;
   private static final int MARK = 7;
   private static final int MARKED_SCOPE = 8;
   private static final int SERVED_ALONE = 9;
   private static final int PURGED = 10;
 
-  /**
-   * The tag of the status message field that holds the checksum of a farm's configuration. Tag 5 is
-   * not reused, because an older release sent a differently computed checksum under it.
-   */
+  /** The tag of the checksum of a farm's configuration. Tags 5 and 6 are retired. */
   private static final int CONFIGURATION = 11;
 
   /** The tag of the field that lists the supported log entry formats, one byte each. */
@@ -54,19 +51,15 @@ public final class MemberStatusCodec {
   private static final int MAINTENANCE = 13;
   private static final int SERVICE = 14;
 
-  /**
-   * The tag of the status message field that holds the member's readiness for a failover. Release
-   * 1.0.0 neither sends nor reads this field.
-   */
+  /** The tag of the status message field that holds the member's readiness for a failover. */
   private static final int READINESS = 15;
 
   /**
    * The tag of a field that names one optional feature of the host's setup, such as a source NAT
-   * rule. Release 1.0.0 neither sends nor reads this field.
+   * rule.
    */
   private static final int PART = 16;
 
-  /** The tag of the software version field. Release 1.0.0 neither sends nor reads it. */
   private static final int RELEASE = 17;
 
   /** The tag of an empty field that is present if the replica has records. */
@@ -112,12 +105,22 @@ public final class MemberStatusCodec {
   /** Configuration digests are truncated to this many characters. */
   private static final int MAX_DIGEST_LENGTH = 64;
 
+  /** Release 1.3.0 omits its readiness if the list of its farms' problems fills the message. */
+  private static final MemberReadiness READINESS_OMITTED =
+      MemberReadiness.of(
+          Map.of(
+              ReadinessCodec.OVERFLOW,
+              Readiness.unavailable(
+                  "too many checks failed; run ssyncdctl status on that member to list them")));
+
   private MemberStatusCodec() {}
 
   /**
    * Encodes a status message in at most {@link ReplicatedLog#MAX_NOTICE_BYTES}, omitting fields
-   * that do not fit. Farm problems are written before other per-farm fields, because the choice of
-   * leader depends on them.
+   * that do not fit. The fields up to the readiness are bounded, and always fit together.
+   *
+   * <p>Never omit {@code READINESS}, {@code LAST_SERVED} or {@code STICK_CLOCK}. Without them, a
+   * member of 1.3.0 applies other rules to readiness, handovers and clocks than this member.
    */
   public static byte[] encode(MemberStatusMessage message) {
     ByteBuffer to = ByteBuffer.allocate(ReplicatedLog.MAX_NOTICE_BYTES);
@@ -137,12 +140,8 @@ public final class MemberStatusCodec {
     if (message.keepalived().priority() != 0) {
       putFieldHeader(to, VRRP_PRIORITY, 1).put((byte) message.keepalived().priority());
     }
-    if (message.stickClockAheadMs() != null) {
-      putFieldHeader(to, STICK_CLOCK, 8).putLong(message.stickClockAheadMs());
-    }
-    if (message.lastServedMs() != null) {
-      putFieldHeader(to, LAST_SERVED, 8).putLong(message.lastServedMs());
-    }
+    putFieldHeader(to, STICK_CLOCK, 8).putLong(message.stickClockAheadMs());
+    putFieldHeader(to, LAST_SERVED, 8).putLong(message.lastServedMs());
     MemberStatusMessage.ActiveActive active = message.activeActive();
     if (active != null) {
       putFieldHeader(to, ACTIVE_ACTIVE, 9)
@@ -166,13 +165,8 @@ public final class MemberStatusCodec {
               payload.writeTo(
                   putFieldHeader(to, SERVICE, 1 + payload.length()).put(code.byteValue()));
             });
-    message.health().problems().forEach((farm, why) -> putFarmProblem(to, farm, why));
-    if (message.readiness().reported()) {
-      byte[] readiness = ReadinessCodec.encode(message.readiness());
-      if (to.remaining() >= 3 + readiness.length) {
-        putFieldHeader(to, READINESS, readiness.length).put(readiness);
-      }
-    }
+    byte[] readiness = ReadinessCodec.encode(message.readiness());
+    putFieldHeader(to, READINESS, readiness.length).put(readiness);
     Bytes probes = message.probes();
     if (probes != null && to.remaining() >= 3 + probes.length()) {
       probes.writeTo(putFieldHeader(to, PROBES, probes.length()));
@@ -276,14 +270,6 @@ public final class MemberStatusCodec {
         instances);
   }
 
-  private static void putFarmProblem(
-      ByteBuffer to, String farm, FarmHealth.FarmProblemType problem) {
-    byte[] name = farm.getBytes(StandardCharsets.UTF_8);
-    if (to.remaining() >= 3 + 1 + name.length) {
-      putFieldHeader(to, FARM_PROBLEM, 1 + name.length).put((byte) problem.ordinal()).put(name);
-    }
-  }
-
   private static void putStateDigest(ByteBuffer to, MemberStatusMessage.StateDigest stateDigest) {
     if (to.remaining() < 3 + 17) {
       return;
@@ -346,14 +332,13 @@ public final class MemberStatusCodec {
     boolean servedWithoutQuorum = false;
     long started = 0;
     long purged = 0;
-    SortedMap<String, FarmHealth.FarmProblemType> problems = new TreeMap<>();
     SortedMap<String, String> configurations = new TreeMap<>();
     SortedMap<Scope, MarkedScopes.Marked> scopes = new TreeMap<>();
     MemberStatusMessage.StateDigest mark = null;
     SortedSet<Integer> reads = new TreeSet<>();
     SortedMap<String, Bytes> maintenance = new TreeMap<>();
     SortedMap<Integer, Bytes> services = new TreeMap<>();
-    MemberReadiness readiness = null;
+    MemberReadiness readiness = READINESS_OMITTED;
     Bytes probes = null;
     SortedSet<String> parts = new TreeSet<>();
     String keepalivedSummary = null;
@@ -365,8 +350,8 @@ public final class MemberStatusCodec {
     List<FaultReport.Fault> faults = new ArrayList<>();
     int faultCount = 0;
     boolean hasRecords = false;
-    Long lastServed = null;
-    Long stickClock = null;
+    long lastServed = 0;
+    long stickClock = MemberStatusMessage.UNKNOWN_CLOCK;
     MemberStatusMessage.ActiveActive activeActive = null;
     while (from.hasRemaining()) {
       int tag = from.get() & 0xff;
@@ -383,10 +368,6 @@ public final class MemberStatusCodec {
         case SERVED_ALONE -> servedWithoutQuorum = body.get() != 0;
         case STARTED -> started = body.getLong();
         case PURGED -> purged = body.getLong();
-        case FARM_PROBLEM -> {
-          FarmHealth.FarmProblemType why = decodeProblem(body.get());
-          problems.put(readRemainingText(body), why);
-        }
         case CONFIGURATION -> configurations.put(readText(body), readRemainingText(body));
         case MAINTENANCE -> maintenance.put(readText(body), Bytes.read(body, body.remaining()));
         case MARK ->
@@ -432,21 +413,19 @@ public final class MemberStatusCodec {
           new MemberStatusMessage.StateDigest(
               mark.index(), mark.digest(), mark.listsAllScopes(), scopes);
     }
-    FarmHealth health = new FarmHealth(problems);
     return new MemberStatusMessage(
         applied,
         state,
         holdsVip,
         servedWithoutQuorum,
         started,
-        health,
         configurations,
         purged,
         mark,
         reads,
         maintenance,
         services,
-        readiness == null ? health.toReadiness() : readiness,
+        readiness,
         probes,
         parts,
         new KeepalivedReport(
@@ -481,17 +460,6 @@ public final class MemberStatusCodec {
       }
     }
     return NodeState.FOLLOWER;
-  }
-
-  /**
-   * Decodes the type of a farm's problem from its ordinal. An unknown ordinal is read as {@code
-   * AWAY}, which means that the farm is unavailable.
-   */
-  private static FarmHealth.FarmProblemType decodeProblem(byte ordinal) {
-    FarmHealth.FarmProblemType[] known = FarmHealth.FarmProblemType.values();
-    return ordinal >= 0 && ordinal < known.length
-        ? known[ordinal]
-        : FarmHealth.FarmProblemType.AWAY;
   }
 
   private static String readRemainingText(ByteBuffer body) {

@@ -21,32 +21,26 @@ import org.jspecify.annotations.Nullable;
  * @param servedWithoutQuorum whether the member served without a quorum and may have unreplicated
  *     sessions
  * @param startedMs when the daemon started, in Unix milliseconds
- * @param health the member's problems in the format of release 1.0.0
  * @param configurations the digest of each farm's configuration
  * @param purgedIndex the last log index of the newest purge whose records are gone from the
  *     member's disk; 0 if none
  * @param stateDigest the digest of the replicated state at the newest log entry that requested a
  *     digest; null if there is no such entry
- * @param supportedFormats the supported log entry formats beyond those of the first release; see
- *     {@link RollingUpgradeGate}
+ * @param supportedFormats the supported log entry formats; see {@link RollingUpgradeGate}
  * @param maintenance the backends that operators enabled or disabled, by farm; see {@link
  *     Endpoint#maintenance}
  * @param services the status messages of the cluster services, by service code
  * @param readiness how a failover to the member would affect clients
- * @param probes the encoded states of the member's probes; null if it has none, or runs a release
- *     before 1.2.0
+ * @param probes the encoded states of the member's probes; null if it has none
  * @param parts the {@linkplain Endpoint#optionalHostFeatures optional features} that the host has,
  *     such as a source NAT rule
  * @param keepalived what the member's keepalived has loaded
- * @param release the software version, such as {@code 1.1.0}; null if not reported
- * @param hasRecords whether the member's replica has records; releases before 1.2.0 do not report
- *     it
- * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0; null
- *     before release 1.2.0, which also does not verify handovers
+ * @param release the software version, such as {@code 2.0.0}; null if the jar has no manifest
+ * @param hasRecords whether the member's replica has records
+ * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0
  * @param activeActive null unless the member is active-active
- * @param stickClockAheadMs the stick entries' clock minus the wall clock; null before 1.3.0
- * @param faults the warnings that make the member's {@code status} fail; releases before 1.2.0
- *     report none
+ * @param stickClockAheadMs the stick entries' clock minus the wall clock
+ * @param faults the warnings that make the member's {@code status} fail
  */
 public record MemberStatusMessage(
     long appliedIndex,
@@ -54,7 +48,6 @@ public record MemberStatusMessage(
     boolean holdsVip,
     boolean servedWithoutQuorum,
     long startedMs,
-    FarmHealth health,
     SortedMap<String, String> configurations,
     long purgedIndex,
     @Nullable StateDigest stateDigest,
@@ -68,9 +61,12 @@ public record MemberStatusMessage(
     @Nullable String release,
     FaultReport faults,
     boolean hasRecords,
-    @Nullable Long lastServedMs,
+    long lastServedMs,
     @Nullable ActiveActive activeActive,
-    @Nullable Long stickClockAheadMs) {
+    long stickClockAheadMs) {
+
+  /** The {@code stickClockAheadMs} of a member that neither knows that clock nor has saved it. */
+  public static final long UNKNOWN_CLOCK = Long.MIN_VALUE;
 
   public MemberStatusMessage {
     supportedFormats = Collections.unmodifiableSet(new TreeSet<>(supportedFormats));

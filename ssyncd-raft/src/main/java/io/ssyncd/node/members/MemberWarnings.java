@@ -3,6 +3,7 @@ package io.ssyncd.node.members;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.PoundWarning;
@@ -79,9 +80,11 @@ record MemberWarnings(
     if (Lists.any(peers, known -> known.readiness().isInMaintenance())) {
       maintenanceWarnings(members).forEach(all::add);
     }
-    if (Lists.any(peers, known -> !known.reportedFarmHealth().problems().isEmpty())) {
-      unrestorablePoundSessionWarnings().forEach(all::add);
-      vipIneligibilityWarnings().forEach(all::add);
+    for (ClusterMemberView.MemberInfo known : peers) {
+      // This member's own checks produce more detailed warnings.
+      if (known.member().reachable() && !known.name().equals(self)) {
+        addPoundAndVipWarnings(known, all);
+      }
     }
     duplicateVipWarning().ifPresent(all::add);
     all.addAll(configMismatchWarnings());
@@ -89,13 +92,9 @@ record MemberWarnings(
     return all;
   }
 
-  /**
-   * Adds a warning for each readiness problem of a member. Skips 1.0.0 members, which do not report
-   * readiness.
-   */
   private static void addNotReadyWarnings(NodeStatus.MemberStatus member, List<Warning> to) {
     MemberReadiness readiness = member.readiness();
-    if (readiness == null || !readiness.reported()) {
+    if (readiness == null) {
       return;
     }
     readiness
@@ -144,44 +143,25 @@ record MemberWarnings(
             each -> each.name().equals(member.member().name()) && "leader".equals(each.role()));
   }
 
-  /**
-   * Warns about other members whose Pound would refuse replicated sessions after a failover. This
-   * member is left out, because its own Pound checks produce more detailed warnings.
-   */
-  private Stream<Warning> unrestorablePoundSessionWarnings() {
-    return peers.stream()
-        .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(
-            known ->
-                !known
-                    .reportedFarmHealth()
-                    .farmsWithProblem(FarmHealth.FarmProblemType.UNPREPARED)
-                    .isEmpty())
-        .map(
-            known ->
-                PoundWarning.MEMBER_UNPREPARED.createWarning(
-                    "After a failover to "
-                        + known.member().name()
-                        + ", its Pound would refuse the sessions of "
-                        + String.join(
-                            ", ",
-                            known
-                                .reportedFarmHealth()
-                                .farmsWithProblem(FarmHealth.FarmProblemType.UNPREPARED))
-                        + ", and those clients would get new backends. Make sure that pound.cfg is"
-                        + " equal on all members, then restart that Pound.",
-                    WarningField.MEMBER.withValue(known.member().name())));
-  }
-
-  private Stream<Warning> vipIneligibilityWarnings() {
-    return peers.stream()
-        .filter(known -> known.member().reachable() && !known.member().name().equals(self))
-        .filter(known -> known.reportedFarmHealth().problems().containsKey(FarmHealth.VIP))
-        .map(
-            known ->
-                VipWarning.VIP_REFUSED.createWarning(
-                    known.name() + " cannot take the VIP.",
-                    WarningField.MEMBER.withValue(known.member().name())));
+  private static void addPoundAndVipWarnings(ClusterMemberView.MemberInfo peer, List<Warning> to) {
+    List<String> farms = peer.readiness().farmsWithProblem(Readiness.Impact.STATE_LOST);
+    if (!farms.isEmpty()) {
+      to.add(
+          PoundWarning.MEMBER_UNPREPARED.createWarning(
+              "After a failover to "
+                  + peer.name()
+                  + ", its Pound would refuse the sessions of "
+                  + String.join(", ", farms)
+                  + ", and those clients would get new backends. Make sure that pound.cfg is"
+                  + " equal on all members, then restart that Pound.",
+              WarningField.MEMBER.withValue(peer.name())));
+    }
+    Readiness vip = peer.readiness().readinessFor(MemberReadiness.VIP);
+    if (vip.isProblem() && vip.impact() == Readiness.Impact.OUTAGE) {
+      to.add(
+          VipWarning.VIP_REFUSED.createWarning(
+              peer.name() + " cannot take the VIP.", WarningField.MEMBER.withValue(peer.name())));
+    }
   }
 
   /**

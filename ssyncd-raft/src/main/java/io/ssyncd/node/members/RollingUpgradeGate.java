@@ -2,7 +2,6 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
@@ -19,8 +18,7 @@ import java.util.TreeSet;
 import java.util.function.Function;
 
 /**
- * Prevents the leader from proposing log entries that members on an older release cannot read
- * during a rolling upgrade. Thread-safe.
+ * Prevents the leader from proposing log entries that another member cannot read. Thread-safe.
  *
  * <p>An entry format is allowed once every member has reported support for it, or if the replicated
  * state already uses it. The decision to allow a format is cached until a new leader takes over or
@@ -28,23 +26,13 @@ import java.util.function.Function;
  */
 public final class RollingUpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**
-   * The format code for Pound sessions that identify their service by a stable ID (a label) instead
-   * of by its position in pound.cfg.
-   *
-   * <p>Unlike the other format codes, which {@link EntryCodec} defines, this code does not appear
-   * in log entry headers. An older release can still decode such an entry, but mistakes the label
-   * for a position.
+   * Release 1.3.0 writes Pound sessions with stable service IDs only while all members report this
+   * code. No log entry header carries it.
    */
   public static final int LABELS = 1;
 
-  /** Marks a release that can store a cluster identity. No log entry header carries this code. */
+  /** Likewise, release 1.3.0 gives the cluster an identity only if all members report this code. */
   private static final int IDENTITY = 126;
-
-  /**
-   * For this long after startup, a member that has sent no status message is not yet reported as
-   * blocking an upgrade.
-   */
-  public static final Duration UNREACHABLE_GRACE_PERIOD = Duration.ofMinutes(5);
 
   /**
    * How long the result "some member does not support this format" is cached. Without the cache, a
@@ -56,7 +44,6 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
   private final ClusterMemberView members;
   private final SessionTable table;
   private final SortedSet<Integer> supportedFormats;
-  private final GracePeriod startup = new GracePeriod(UNREACHABLE_GRACE_PERIOD);
   private final Map<Integer, CachedCompatibilityResult> cachedChecks = new HashMap<>();
   private long epoch = -1;
 
@@ -75,7 +62,6 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
       SessionTable table,
       Collection<Integer> services) {
     this.runtime = runtime;
-    startup.restart(runtime.nanoTime());
     this.members = members;
     this.table = table;
     SortedSet<Integer> formats = new TreeSet<>(services);
@@ -115,28 +101,11 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
             || at - before.checkedAtNanos() < RECHECK_INTERVAL.toNanos())) {
       return before.proposalsAllowed();
     }
-    boolean mayScanState = formatCode != LABELS || before == null;
     boolean open =
         members.membersNotKnownToSupportLogFormat(formatCode).isEmpty()
-            || mayScanState && doesReplicatedStateUseFormat(formatCode);
+            || table.forms().contains(formatCode);
     cachedChecks.put(formatCode, new CachedCompatibilityResult(open, at));
     return open;
-  }
-
-  /**
-   * Returns whether the replicated state already contains data in the given log entry format.
-   *
-   * <p>For the format {@link #LABELS} (sessions with stable service IDs), this check examines every
-   * backend that has sessions. The caller repeats it only after a leader change or a backup
-   * restore.
-   */
-  private boolean doesReplicatedStateUseFormat(int formatCode) {
-    return formatCode == LABELS
-        ? table.counts().keySet().stream()
-            .filter(scope -> scope.kind().isProxy())
-            .flatMap(scope -> table.countsByTarget(scope).keySet().stream())
-            .anyMatch(record -> record.key().isLabelled())
-        : table.forms().contains(formatCode);
   }
 
   /**
@@ -182,24 +151,18 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
    * Returns the members that block a new log entry format, for the status output:
    *
    * <ul>
-   *   <li>A member that runs an older release is always listed.
+   *   <li>A member that lacks a format is always listed.
    *   <li>A member that has sent no status message is listed only if this member leads and has
    *       tried to use the format.
    * </ul>
    *
-   * <p>For stable service IDs ({@link #LABELS}), a member without a status message is not listed
-   * until {@link #UNREACHABLE_GRACE_PERIOD} after startup, because sessions still replicate in the
-   * older format.
-   *
    * <p>Services such as file sets report their own version mismatches, so their formats are not
    * checked here.
    */
-  public List<String> membersBlockingUpgrade(boolean isLeader, long nowNanos) {
-    boolean inGracePeriod = startup.isTolerating(nowNanos);
+  public List<String> membersBlockingUpgrade(boolean isLeader) {
     Function<Integer, List<String>> blockingMembers =
         formatCode ->
-            inGracePeriod && formatCode == LABELS
-                    || !isLeader
+            !isLeader
                     || !isEntryFormatNeededByLeader(formatCode)
                     || mayProposeEntriesOfFormat(formatCode)
                 ? members.membersLackingSupportForLogFormat(formatCode)
@@ -213,6 +176,6 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
   }
 
   private synchronized boolean isEntryFormatNeededByLeader(int formatCode) {
-    return formatCode == LABELS || cachedChecks.containsKey(formatCode);
+    return cachedChecks.containsKey(formatCode);
   }
 }

@@ -22,7 +22,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiFunction;
-import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
@@ -87,7 +86,6 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
 
   private final LocalFeed local;
   private final TableView table;
-  private final BooleanSupplier readsLabels;
   private final Predicate<SessionRecord> mayBeDeleted;
   private final Runnable onRecordQueued;
   private final CoalescingRecordQueue collected =
@@ -101,7 +99,6 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
 
   /**
    * @param table the replicated state, with timestamps converted to this host's clock
-   * @param readsLabels whether all members support stable Pound service IDs in session keys
    * @param mayBeDeleted selects the records to discard, because they could undo a deletion
    * @param requestSender sends a request to the named member, which may be this member
    * @param aheadMs how many milliseconds to add to this host's timestamps to convert them to those
@@ -113,7 +110,6 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
       MemberRuntime runtime,
       LocalFeed local,
       TableView table,
-      BooleanSupplier readsLabels,
       Predicate<SessionRecord> mayBeDeleted,
       NodeLoop thread,
       BiFunction<String, byte[], CompletableFuture<byte[]>> requestSender,
@@ -123,7 +119,6 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
     this.runtime = runtime;
     this.local = local;
     this.table = table;
-    this.readsLabels = readsLabels;
     this.mayBeDeleted = mayBeDeleted;
     this.thread = thread;
     this.requestSender = requestSender;
@@ -310,7 +305,7 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
 
   @Override
   public boolean allMembersSupportPoundServiceLabels() {
-    return readsLabels.getAsBoolean();
+    return true;
   }
 
   @Override

@@ -15,7 +15,6 @@ import io.ssyncd.node.clock.StickTableClock;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeed;
-import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;
@@ -69,9 +68,6 @@ public final class RecordMergeCoordinator implements TableListener {
   private final LeaderClockOffset clock;
   private final BooleanSupplier mayExchangeRecords;
 
-  /** Whether all members support stable Pound service IDs in session keys. */
-  private final BooleanSupplier readsLabels;
-
   private final Cluster cluster;
   private final Supplier<@Nullable LeaderFeeds> leading;
   private final MemberContext.Loops threads;
@@ -123,7 +119,6 @@ public final class RecordMergeCoordinator implements TableListener {
             context.runtime(), cluster.replica()::lastKnown, clock::aheadMs);
     this.clock = clock;
     this.mayExchangeRecords = mayExchangeRecords;
-    this.readsLabels = () -> cluster.gate().mayProposeEntriesOfFormat(RollingUpgradeGate.LABELS);
     this.cluster = cluster;
     this.leading = leading;
     this.threads = context.threads();
@@ -145,7 +140,6 @@ public final class RecordMergeCoordinator implements TableListener {
               runtime,
               local,
               table,
-              readsLabels,
               this::mayHaveBeenDeletedInOutage,
               threads.ingest(),
               this::sendRequest,

@@ -118,7 +118,7 @@ public record Facts(
    *
    * @param stage null if the member has sent no status message since this daemon started
    * @param unreplicated whether it has sessions that it must become leader to replicate
-   * @param hasRecords whether its replica has records; always false before release 1.2.0
+   * @param hasRecords whether its replica has records
    * @param ledRecently whether it led in the last 2.5 s. Such a member may have crashed and only
    *     appear reachable.
    * @param lagging whether it is far behind the Raft log

@@ -99,8 +99,7 @@ public final class PlannedHandoverCheck {
 
   /**
    * Returns a member's readiness, or null if there is no such member. If the VIP follows the
-   * leader, a stopped proxy is always a fault. Otherwise the proxy may start only on promotion. A
-   * member that runs ssyncd 1.0.0 cannot report this, so it is assumed.
+   * leader, a stopped proxy is always a fault. Otherwise the proxy may start only on promotion.
    */
   private static @Nullable MemberReadiness readinessOf(
       PolicySettings settings, Facts facts, @Nullable String member) {
@@ -114,15 +113,10 @@ public final class PlannedHandoverCheck {
             : peer.readiness().without(MemberReadiness.CLUSTER);
     Map<String, Readiness> subjects = new TreeMap<>(readiness.subjects());
     subjects.replaceAll(
-        (subject, its) -> {
-          if (its.impact() != Readiness.Impact.OUTAGE) {
-            return its;
-          }
-          if (settings.vipFollowsLeader()) {
-            return Readiness.unavailable(its.reason());
-          }
-          return readiness.reported() ? its : its.markedAsIntentional();
-        });
+        (subject, its) ->
+            its.impact() == Readiness.Impact.OUTAGE && settings.vipFollowsLeader()
+                ? Readiness.unavailable(its.reason())
+                : its);
     return MemberReadiness.of(subjects);
   }
 }

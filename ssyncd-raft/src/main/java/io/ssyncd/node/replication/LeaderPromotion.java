@@ -583,8 +583,7 @@ public final class LeaderPromotion {
             FeedIntake.MAX_KEYS,
             new IngestQueueCounters(runtime),
             ingest::onChangesQueued,
-            () -> {},
-            ingest::clusterSupportsStablePoundServiceIds);
+            () -> {});
     ingest.addQueue(rebaseIntake);
     ClockChangeTimestampConverter rebase =
         new ClockChangeTimestampConverter(

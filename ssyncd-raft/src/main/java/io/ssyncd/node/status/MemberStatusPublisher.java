@@ -11,7 +11,6 @@ import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.health.Health;
 import io.ssyncd.node.leader.Leadership;
-import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.WarningRegistry;
@@ -72,7 +71,7 @@ final class MemberStatusPublisher {
 
   /**
    * Repeats the last applied index and active-active lag, so that commits alone cause no message.
-   * Every release accepts an index that is one second old, and {@link #publish()} runs twice as
+   * The other members accept an index that is one second old, and {@link #publish()} runs twice as
    * often. A lag that matters also changes the readiness.
    */
   void publishIgnoringProgress() {
@@ -104,7 +103,6 @@ final class MemberStatusPublisher {
             cluster.holdsVip(),
             leadership.lastDecision().unreplicated(),
             startedMs,
-            FarmHealth.of(readiness),
             configurationDigests(),
             commands.lastCompletedPurgeIndex(),
             cluster.digests().ownDigest(),
@@ -153,7 +151,6 @@ final class MemberStatusPublisher {
             cluster.holdsVip(),
             message.servedWithoutQuorum(),
             startedMs,
-            FarmHealth.of(readiness),
             message.configurations(),
             message.purgedIndex(),
             message.stateDigest(),

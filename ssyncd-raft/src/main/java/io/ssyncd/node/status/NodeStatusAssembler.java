@@ -80,7 +80,7 @@ record NodeStatusAssembler(
         buildFeedStatuses(),
         buildQueueStatuses(),
         List.copyOf(warnings),
-        cluster.gate().membersBlockingUpgrade(view.leads(), context.runtime().nanoTime()),
+        cluster.gate().membersBlockingUpgrade(view.leads()),
         health.probeStatuses());
   }
 

@@ -6,9 +6,9 @@ import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
 import io.ssyncd.node.HostClock;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.members.ClusterMemberView;
-import io.ssyncd.node.members.FarmHealth;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.StatusMessages;
 import io.ssyncd.session.Kind;
@@ -17,6 +17,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
@@ -56,13 +57,13 @@ class LeaderClockOffsetTest {
   private static ClusterMemberView.MemberInfo member(
       String name, Role role, NodeState state, ClockOffset estimate) {
     MemberStatusMessage statusMessage =
-        StatusMessages.ofFirstRelease(
+        StatusMessages.of(
             1,
             state,
             false,
             false,
             0,
-            FarmHealth.GOOD,
+            MemberReadiness.of(Map.of()),
             new TreeMap<>(),
             0,
             null,

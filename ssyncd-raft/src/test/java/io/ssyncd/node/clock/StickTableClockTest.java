@@ -27,7 +27,6 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
-import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -50,19 +49,16 @@ class StickTableClockTest {
     clock = new StickTableClock(host);
   }
 
-  /** A member that publishes null runs 1.2.0. */
-  private MemberInfo member(String name, Role role, long errorMs, @Nullable Long published) {
+  private MemberInfo member(String name, Role role, long errorMs, long published) {
     return member(name, role == Role.LEADER ? INGESTING : FOLLOWER, errorMs, published);
   }
 
-  private MemberInfo member(String name, NodeState phase, long errorMs, @Nullable Long published) {
+  private MemberInfo member(String name, NodeState phase, long errorMs, long published) {
     Role role = phase == FOLLOWER ? Role.FOLLOWER : Role.LEADER;
     byte[] state = phase.name().getBytes(StandardCharsets.UTF_8);
     ByteBuffer status = ByteBuffer.allocate(64);
     status.put((byte) 1).put((byte) 2).putShort((short) state.length).put(state);
-    if (published != null) {
-      status.put((byte) 37).putShort((short) 8).putLong(published);
-    }
+    status.put((byte) 37).putShort((short) 8).putLong(published);
     var offset = new ClockOffset(Duration.ofMillis(errorMs - ownErrorMs), Duration.ofMillis(1));
     return new MemberInfo(
         new LogMember(name, "10.0.0.1:7777", false, true, role, true, offset, null),
@@ -134,14 +130,6 @@ class StickTableClockTest {
 
     assertThat(observe(1, member("a", Role.LEADER, HOUR_MS, 0L), member("b", Role.FOLLOWER, 0, 0L)))
         .isZero();
-  }
-
-  @Test
-  void followsAnOlderLeaderWhoseClockIsCorrectedForward() {
-    startWithError(0);
-    observe(1, member("a", Role.LEADER, -60_000, null));
-
-    assertThat(observe(5, member("a", Role.LEADER, 0, null))).isZero();
   }
 
   @Test
@@ -241,18 +229,6 @@ class StickTableClockTest {
   }
 
   @Test
-  void waitsForTheConversionThatAnOlderMemberForces() {
-    startAndFollow();
-    MemberInfo older = member("b", Role.FOLLOWER, 0, null);
-    beginEpoch();
-
-    observe(5, member("a", Role.LEADER, HOUR_MS, -HOUR_MS), older);
-    assertThat(waits()).isTrue();
-    assertThat(observe(1, member("a", Role.LEADER, HOUR_MS, 0L), older)).isEqualTo(HOUR_MS);
-    assertThat(waits()).isFalse();
-  }
-
-  @Test
   void copiesTheClockOfALeaderThatLostTheVipDuringItsConversion() {
     startAndFollow();
     ownErrorMs = -HOUR_MS;
@@ -264,15 +240,5 @@ class StickTableClockTest {
     assertThat(observe(5, member("a", VERIFIED, -HOUR_MS, 0L))).isEqualTo(-HOUR_MS);
     assertThat(waits()).isFalse();
     assertThat(clock.hasInterruptedSetBack()).isFalse();
-  }
-
-  @Test
-  void usesEachLeadersWallClockWhileAMemberRunsAnOlderRelease() {
-    startWithError(30_000);
-
-    assertThat(observe(1, member("a", Role.LEADER, 0, null))).isZero();
-    assertThat(observe(10, member("a", Role.LEADER, -HOUR_MS, null))).isZero();
-    assertThat(observe(1, member("b", Role.LEADER, 9000, null))).isEqualTo(9000);
-    assertThat(clock.beginTerm(1)).isEqualTo(-21_000);
   }
 }

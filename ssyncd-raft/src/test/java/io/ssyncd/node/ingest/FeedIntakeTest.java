@@ -31,8 +31,7 @@ class FeedIntakeTest {
   private int wakeUps;
 
   private FeedIntake intake(Feed feed, int keys) {
-    return new FeedIntake(
-        feed.toString(), table, keys, counters, () -> wakeUps++, () -> {}, () -> false);
+    return new FeedIntake(feed.toString(), table, keys, counters, () -> wakeUps++, () -> {});
   }
 
   private static Mutation put(String key, long at) {

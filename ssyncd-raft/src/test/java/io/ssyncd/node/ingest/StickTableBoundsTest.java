@@ -52,8 +52,7 @@ class StickTableBoundsTest {
           20_000,
           new IngestQueueCounters(MemberRuntime.system()),
           () -> {},
-          () -> {},
-          () -> true);
+          () -> {});
   private boolean upgraded = true;
   private long nowMs = 1000;
 

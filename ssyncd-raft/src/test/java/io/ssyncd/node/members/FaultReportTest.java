@@ -42,7 +42,6 @@ class FaultReportTest {
             false,
             false,
             1,
-            FarmHealth.GOOD,
             configurations,
             0,
             null,
@@ -56,9 +55,9 @@ class FaultReportTest {
             null,
             FaultReport.of(FaultReport.faultsAmong(raisedBy("lb2", warnings))),
             false,
+            0,
             null,
-            null,
-            /* stickClockAheadMs= */ null));
+            /* stickClockAheadMs= */ 0));
   }
 
   private static List<Warning> raisedBy(String member, List<Warning> warnings) {

@@ -29,7 +29,6 @@ class MemberDetailsTest {
             true,
             false,
             startedByItsClock.toEpochMilli(),
-            FarmHealth.GOOD,
             new TreeMap<>(),
             0,
             null,
@@ -43,9 +42,9 @@ class MemberDetailsTest {
             "1.1.0",
             FaultReport.NONE,
             /* hasRecords= */ false,
-            /* lastServedMs= */ null,
+            /* lastServedMs= */ 0,
             /* activeActive= */ null,
-            /* stickClockAheadMs= */ null);
+            /* stickClockAheadMs= */ 0);
     ClockOffset clock = new ClockOffset(Duration.ofHours(1), Duration.ZERO);
     LogMember member =
         new LogMember(

@@ -3,16 +3,21 @@ package io.ssyncd.node.members;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.node.ClusterLink;
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.Readiness;
+import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.MarkedScopes;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class MemberStatusCodecTest {
@@ -21,17 +26,17 @@ class MemberStatusCodecTest {
     for (int i = 0; i < farms; i++) {
       configurations.put("farm-ä-" + i, "0123456789abcdef".repeat(4));
     }
-    TreeMap<String, FarmHealth.FarmProblemType> problems = new TreeMap<>();
+    Map<String, Readiness> problems = new TreeMap<>();
     for (int i = 0; i < Math.min(farms, 40); i++) {
-      problems.put("farm-ä-" + i, FarmHealth.FarmProblemType.values()[i % 3]);
+      problems.put("http farm-ä-" + i, Readiness.unavailable("not started"));
     }
-    return StatusMessages.ofFirstRelease(
+    return StatusMessages.of(
         1L << 40,
         NodeState.VERIFIED,
         true,
         true,
         1_700_000_000_000L,
-        new FarmHealth(problems),
+        MemberReadiness.of(problems),
         configurations,
         farms,
         sampleDigest(farms),
@@ -55,13 +60,13 @@ class MemberStatusCodecTest {
       scopes.put(Scope.table("T" + i), new MarkedScopes.Marked(i, "9f00000000000001"));
     }
     MemberStatusMessage many =
-        StatusMessages.ofFirstRelease(
+        StatusMessages.of(
             1,
             NodeState.FOLLOWER,
             false,
             false,
             1,
-            FarmHealth.GOOD,
+            MemberReadiness.of(Map.of()),
             new TreeMap<>(),
             0,
             new MemberStatusMessage.StateDigest(7, "00000000000000ff", true, scopes),
@@ -88,7 +93,8 @@ class MemberStatusCodecTest {
     byte[] bytes = MemberStatusCodec.encode(statusMessage(1_000));
     assertThat(bytes.length).isLessThanOrEqualTo(ReplicatedLog.MAX_NOTICE_BYTES);
     assertThat(MemberStatusCodec.decode(bytes).configurations().size()).isBetween(50, 200);
-    assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(statusMessage(1_000).health());
+    assertThat(MemberStatusCodec.decode(bytes).readiness())
+        .isEqualTo(statusMessage(1_000).readiness());
   }
 
   @Test
@@ -104,43 +110,39 @@ class MemberStatusCodecTest {
   }
 
   @Test
-  void unknownFarmProblemTypeDecodesAsUnavailable() {
-    byte[] bytes = MemberStatusCodec.encode(statusMessage(0));
-    assertThat(MemberStatusCodec.decode(bytes).health()).isEqualTo(FarmHealth.GOOD);
-    byte[] reasonOfANewerOne = {1, 6, 0, 3, 99, 'f', '1'};
-    assertThat(MemberStatusCodec.decode(reasonOfANewerOne).health().problems())
-        .containsExactly(Map.entry("f1", FarmHealth.FarmProblemType.AWAY));
+  void memberWhoseProblemsDisplacedItsReadinessCountsAsUnavailable() {
+    byte[] onlyAFarmProblem = {1, 6, 0, 3, 0, 'f', '1'};
+    assertThat(MemberStatusCodec.decode(onlyAFarmProblem).readiness().worstProblemState())
+        .isEqualTo(Readiness.State.NOT_READY);
   }
 
-  /**
-   * The first release computed the digest over different lines, so identical configuration files
-   * would appear to differ.
-   */
   @Test
-  void ignoresConfigurationDigestsSentByFirstRelease() {
-    byte[] ofTheFirst = {1, 5, 0, 5, 2, 'f', '1', 'a', 'b'};
-    assertThat(MemberStatusCodec.decode(ofTheFirst).configurations()).isEmpty();
-    byte[] ofOurs = {1, 11, 0, 5, 2, 'f', '1', 'a', 'b'};
-    assertThat(MemberStatusCodec.decode(ofOurs).configurations())
-        .containsExactly(Map.entry("f1", "ab"));
-  }
+  void readinessAndClockFitBesideTheLargestServiceMessages() {
+    Map<String, Readiness> problems = new TreeMap<>();
+    for (int i = 0; i < 1_000; i++) {
+      problems.put("http " + i + "f".repeat(i % 250), Readiness.unavailable("x".repeat(300)));
+    }
+    TreeMap<Integer, Bytes> services = new TreeMap<>();
+    for (int i = 0; i < ClusterServiceRegistry.MAX_SERVICES; i++) {
+      services.put(200 + i, Bytes.of(new byte[ClusterLink.MAX_NOTICE_BYTES]));
+    }
+    MemberStatusMessage full =
+        StatusMessages.of(
+            1,
+            NodeState.FOLLOWER,
+            false,
+            false,
+            1,
+            MemberReadiness.of(problems),
+            statusMessage(1_000).configurations(),
+            1,
+            sampleDigest(40),
+            IntStream.range(0, 256).boxed().collect(Collectors.toSet()),
+            new TreeMap<>(),
+            services);
 
-  /** A member status message as the first release encoded it, in hexadecimal. */
-  private static final String FIRST_RELEASE_MESSAGE =
-      "01010008000000000000004d020009494e47455354494e4703000101090001000400080000018bcfe568000a0008"
-          + "00000000000000050600030166320700110000000000000046ff00000000000001010800130100000000"
-          + "000000039f0000000000000166310500050266316162";
-
-  @Test
-  void decodesStatusMessageOfFirstRelease() {
-    byte[] bytes = HexFormat.of().parseHex(FIRST_RELEASE_MESSAGE);
-    MemberStatusMessage read = MemberStatusCodec.decode(bytes);
-    assertThat(read.supportedFormats()).isEmpty();
-    assertThat(read.appliedIndex()).isEqualTo(77);
-    assertThat(read.state()).isEqualTo(NodeState.INGESTING);
-    assertThat(read.health().problems())
-        .containsExactly(Map.entry("f2", FarmHealth.FarmProblemType.DEAF));
-    assertThat(read.stateDigest().scopes()).containsOnlyKeys(Scope.farm("f1"));
+    assertThat(StatusMessages.fieldsOf(MemberStatusCodec.encode(full)))
+        .containsKeys(StatusMessages.READINESS, StatusMessages.STICK_CLOCK);
   }
 
   @Test
@@ -177,7 +179,5 @@ class MemberStatusCodecTest {
 
     assertThat(read.release()).isEqualTo("1.1");
     assertThat(MemberStatusCodec.decode(MemberStatusCodec.encode(read)).release()).isEqualTo("1.1");
-    assertThat(MemberStatusCodec.decode(HexFormat.of().parseHex(FIRST_RELEASE_MESSAGE)).release())
-        .isNull();
   }
 }

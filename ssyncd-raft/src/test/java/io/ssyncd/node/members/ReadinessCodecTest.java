@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.members.FarmHealth.FarmProblemType;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Map;
@@ -53,26 +52,9 @@ class ReadinessCodecTest {
   }
 
   @Test
-  void convertsReadinessToFormatOfOlderReleases() {
-    assertThat(FarmHealth.of(MIXED).problems())
-        .isEqualTo(
-            Map.of(
-                "deaf", FarmProblemType.DEAF,
-                "refusing", FarmProblemType.UNPREPARED,
-                "absent", FarmProblemType.AWAY,
-                "/nft", FarmProblemType.AWAY,
-                "/dataset www", FarmProblemType.AWAY));
-  }
-
-  @Test
-  void readsReadinessFromFormatOfOlderReleases() {
-    MemberReadiness read = FarmHealth.of(MIXED).toReadiness();
-
-    assertThat(read.reported()).isFalse();
-    assertThat(read.subjects())
-        .containsOnlyKeys("http deaf", "http refusing", "http absent", "nft", "dataset www")
-        .allSatisfy(
-            (subject, its) ->
-                assertThat(its.impact()).isEqualTo(MIXED.readinessFor(subject).impact()));
+  void listsOnlyFarmsWhoseLimitationIsAFault() {
+    assertThat(MIXED.farmsWithProblem(Readiness.Impact.NOT_REPLICATED)).containsExactly("deaf");
+    assertThat(MIXED.farmsWithProblem(Readiness.Impact.STATE_LOST)).containsExactly("refusing");
+    assertThat(MIXED.farmsWithProblem(Readiness.Impact.OUTAGE)).isEmpty();
   }
 }

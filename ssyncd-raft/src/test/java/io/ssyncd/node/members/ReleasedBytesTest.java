@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Entry;
 import io.ssyncd.log.EntryCodec;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.table.SessionTable;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -20,11 +21,6 @@ import org.junit.jupiter.params.provider.MethodSource;
  * each release encoded, encode the same bytes, and compute the same digests.
  */
 class ReleasedBytesTest {
-  /**
-   * The first release's member status message ends with this configuration digest field, which
-   * later releases ignore.
-   */
-  private static final String OLD_CONFIGURATION_FIELD = "05" + "0005" + "02" + "6631" + "6162";
 
   /**
    * The same list as the testkit's {@code EarlierReleases.allVersions()}, which this module cannot
@@ -32,6 +28,11 @@ class ReleasedBytesTest {
    */
   static List<String> releases() {
     return List.of(WireSamples.FIRST_RELEASE, "1.0.0", "1.1.0", "1.2.0", "1.3.0");
+  }
+
+  /** The releases that can be members of the same cluster as this build. */
+  static List<String> peerReleases() {
+    return releases().subList(releases().indexOf("1.3.0"), releases().size());
   }
 
   private static Properties recorded(String release) throws IOException {
@@ -51,10 +52,9 @@ class ReleasedBytesTest {
   @MethodSource("releases")
   void encodingsAndDigestsMatchThoseOfEarlierReleases(String release) throws Exception {
     Map<String, String> encodings = new WireSamples(release).encodings();
-    if (release.equals(WireSamples.FIRST_RELEASE)) {
-      encodings.merge("notice", OLD_CONFIGURATION_FIELD, String::concat);
-    }
-    assertThat(recorded(release)).containsExactlyInAnyOrderEntriesOf(encodings);
+    Properties recorded = recorded(release);
+    recorded.keySet().removeIf(name -> name.toString().startsWith("notice"));
+    assertThat(recorded).containsExactlyInAnyOrderEntriesOf(encodings);
   }
 
   @ParameterizedTest
@@ -67,13 +67,22 @@ class ReleasedBytesTest {
     }
   }
 
+  /** A status message may gain fields, so it is compared field by field. */
   @ParameterizedTest
-  @MethodSource("releases")
-  void decodesMemberStatusMessagesOfEarlierReleases(String release) throws Exception {
+  @MethodSource("peerReleases")
+  void exchangesMemberStatusMessagesWithEarlierReleases(String release) throws Exception {
     for (Map.Entry<String, MemberStatusMessage> sample :
         new WireSamples(release).notices().entrySet()) {
-      assertThat(MemberStatusCodec.decode(bytes(release, sample.getKey())))
+      byte[] recorded = bytes(release, sample.getKey());
+      Map<Integer, List<Bytes>> theirs = StatusMessages.fieldsOf(recorded);
+      theirs.remove(StatusMessages.FARM_PROBLEM);
+      assertThat(StatusMessages.fieldsOf(MemberStatusCodec.encode(sample.getValue())))
           .as(sample.getKey())
+          .containsAllEntriesOf(theirs);
+      assertThat(MemberStatusCodec.decode(recorded))
+          .as(sample.getKey())
+          .usingRecursiveComparison()
+          .ignoringFields(theirs.containsKey(StatusMessages.READINESS) ? "" : "readiness")
           .isEqualTo(sample.getValue());
     }
   }

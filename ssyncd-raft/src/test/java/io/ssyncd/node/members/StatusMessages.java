@@ -1,27 +1,48 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** Creates status messages for tests. */
 public final class StatusMessages {
+  // The tags of fields, as release 1.3.0 defines them.
+  public static final int FARM_PROBLEM = 6;
+  public static final int READINESS = 15;
+  public static final int LAST_SERVED = 24;
+  public static final int STICK_CLOCK = 37;
+
   private StatusMessages() {}
 
-  /**
-   * Creates the status message of a member that runs ssyncd 1.0.0. That release reports no
-   * readiness, so the readiness is derived from the farm problems in {@code health}.
-   */
-  public static MemberStatusMessage ofFirstRelease(
+  /** Splits an encoded status message into the bodies of its fields, by tag. */
+  public static Map<Integer, List<Bytes>> fieldsOf(byte[] message) {
+    Map<Integer, List<Bytes>> fields = new TreeMap<>();
+    ByteBuffer from = ByteBuffer.wrap(message, 1, message.length - 1);
+    while (from.hasRemaining()) {
+      fields
+          .computeIfAbsent(from.get() & 0xff, tag -> new ArrayList<>())
+          .add(Bytes.read(from, from.getShort()));
+    }
+    return fields;
+  }
+
+  /** Creates the status message of a member without probes, keepalived or faults. */
+  public static MemberStatusMessage of(
       long appliedIndex,
       NodeState state,
       boolean holdsVip,
       boolean servedWithoutQuorum,
       long startedMs,
-      FarmHealth health,
+      MemberReadiness readiness,
       SortedMap<String, String> configurations,
       long purgedIndex,
       MemberStatusMessage.@Nullable StateDigest stateDigest,
@@ -34,22 +55,21 @@ public final class StatusMessages {
         holdsVip,
         servedWithoutQuorum,
         startedMs,
-        health,
         configurations,
         purgedIndex,
         stateDigest,
         supportedFormats,
         maintenance,
         services,
-        health.toReadiness(),
+        readiness,
         /* probes= */ null,
         Set.of(),
         KeepalivedReport.NONE,
         null,
         FaultReport.NONE,
         /* hasRecords= */ false,
-        /* lastServedMs= */ null,
+        /* lastServedMs= */ 0,
         /* activeActive= */ null,
-        /* stickClockAheadMs= */ null);
+        /* stickClockAheadMs= */ MemberStatusMessage.UNKNOWN_CLOCK);
   }
 }

@@ -52,7 +52,7 @@ import java.util.UUID;
 /**
  * Sample log entries, member status messages and replicated state, whose encodings are recorded in
  * each release's {@code bytes.txt}. Existing samples must not change. Add new ones only for the
- * releases that support them.
+ * releases that support them. Releases before 1.3.0 have samples of stored data only.
  */
 public final class WireSamples {
   static final String FIRST_RELEASE = "fdf1d37";
@@ -67,10 +67,10 @@ public final class WireSamples {
 
   private final boolean firstRelease;
 
-  /** Release 1.1.0 added stick tables, replicated maps and three fields of the status message. */
+  /** Release 1.1.0 added stick tables and replicated maps. */
   private final boolean since110;
 
-  /** Release 1.2.0 added overrides, leases, the cluster identity, probes and handover requests. */
+  /** Release 1.2.0 added overrides, leases and the cluster identity. */
   private final boolean since120;
 
   /**
@@ -94,7 +94,13 @@ public final class WireSamples {
   public static void main(String[] args) throws Exception {
     List<String> lines = new ArrayList<>();
     lines.add("# How release " + args[0] + " encodes WireSamples, in hexadecimal.");
-    new WireSamples(args[0]).encodings().forEach((name, hex) -> lines.add(name + " = " + hex));
+    WireSamples samples = new WireSamples(args[0]);
+    samples.encodings().forEach((name, hex) -> lines.add(name + " = " + hex));
+    samples
+        .notices()
+        .forEach(
+            (name, notice) ->
+                lines.add(name + " = " + Bytes.of(MemberStatusCodec.encode(notice)).hex()));
     Files.write(Path.of(args[1]), lines);
   }
 
@@ -118,21 +124,18 @@ public final class WireSamples {
     if (since120) {
       encodings.putAll(MapWireSamples.leaseEncodings());
       encodings.putAll(FormationWireSamples.encodings());
-      encodings.putAll(ProbeWireSamples.encodings());
-      encodings.putAll(RequestWireSamples.encodings());
       encodings.putAll(encodingsWithClearTimes());
     }
     if (since130) {
       encodings.putAll(MapWireSamples.checkpointEncodings());
       encodings.putAll(FormationWireSamples.rollbackEncodings());
+      encodings.putAll(ProbeWireSamples.encodings());
       encodings.putAll(ProbeWireSamples.coverageEncodings());
+      encodings.putAll(RequestWireSamples.encodings());
       encodings.putAll(AppendWireSamples.encodings());
       encodings.putAll(ClockFileSamples.encodings());
     }
     encodings.put("snapshot", hex.formatHex(snapshot(table)));
-    notices()
-        .forEach(
-            (name, notice) -> encodings.put(name, hex.formatHex(MemberStatusCodec.encode(notice))));
     return encodings;
   }
 
@@ -216,15 +219,9 @@ public final class WireSamples {
       notices.put("notice-" + state, minimalNotice(NodeState.valueOf(state)));
     }
     notices.put("notice", fullNotice());
-    if (since110) {
-      notices.put("notice-readiness", noticeWithReadiness());
-    }
-    if (since120) {
-      notices.put("notice-faults", noticeWithFaults());
-    }
-    if (since130) {
-      notices.put("notice-vrrp", noticeWithVrrpAndClock());
-    }
+    notices.put("notice-readiness", noticeWithReadiness());
+    notices.put("notice-faults", noticeWithFaults());
+    notices.put("notice-vrrp", noticeWithVrrpAndClock());
     return notices;
   }
 
@@ -244,7 +241,6 @@ public final class WireSamples {
         false,
         false,
         AT_MS,
-        FarmHealth.GOOD,
         new TreeMap<>(),
         0,
         null,
@@ -258,7 +254,7 @@ public final class WireSamples {
         "1.3.0",
         FaultReport.NONE,
         /* hasRecords= */ false,
-        /* lastServedMs= */ null,
+        /* lastServedMs= */ 0,
         /* activeActive= */ null,
         /* stickClockAheadMs= */ -1500L);
   }
@@ -271,7 +267,6 @@ public final class WireSamples {
         false,
         false,
         AT_MS,
-        FarmHealth.GOOD,
         new TreeMap<>(),
         0,
         null,
@@ -288,7 +283,7 @@ public final class WireSamples {
         /* hasRecords= */ true,
         AT_MS - 1,
         new MemberStatusMessage.ActiveActive(250, true),
-        /* stickClockAheadMs= */ null);
+        /* stickClockAheadMs= */ MemberStatusMessage.UNKNOWN_CLOCK);
   }
 
   /** Returns a status message with each failover impact, a host feature and a release. */
@@ -299,7 +294,6 @@ public final class WireSamples {
         false,
         false,
         AT_MS,
-        FarmHealth.GOOD,
         new TreeMap<>(),
         0,
         null,
@@ -319,19 +313,19 @@ public final class WireSamples {
         "1.1.0",
         FaultReport.NONE,
         /* hasRecords= */ false,
-        /* lastServedMs= */ null,
+        /* lastServedMs= */ 0,
         /* activeActive= */ null,
-        /* stickClockAheadMs= */ null);
+        /* stickClockAheadMs= */ MemberStatusMessage.UNKNOWN_CLOCK);
   }
 
   private static MemberStatusMessage minimalNotice(NodeState state) {
-    return StatusMessages.ofFirstRelease(
+    return StatusMessages.of(
         16,
         state,
         true,
         false,
         AT_MS,
-        FarmHealth.GOOD,
+        MemberReadiness.of(Map.of()),
         new TreeMap<>(),
         0,
         null,
@@ -343,23 +337,20 @@ public final class WireSamples {
   private MemberStatusMessage fullNotice() {
     SessionTable table = table();
     MarkedScopes marked = table.marked().orElseThrow();
-    return StatusMessages.ofFirstRelease(
+    return StatusMessages.of(
         16,
         NodeState.INGESTING,
         true,
         true,
         AT_MS,
-        new FarmHealth(
-            new TreeMap<>(
-                Map.of(
-                    "f1", FarmHealth.FarmProblemType.AWAY, "f2", FarmHealth.FarmProblemType.DEAF))),
-        new TreeMap<>(firstRelease ? Map.of() : Map.of("f1", "ab")),
+        MemberReadiness.of(Map.of()),
+        new TreeMap<>(Map.of("f1", "ab")),
         13,
         new MemberStatusMessage.StateDigest(
             marked.index(), table.marks().get(0).digest(), true, marked.scopes()),
-        firstRelease ? Set.of() : Set.of(Kind.NFT.code(), SERVICE),
-        new TreeMap<>(firstRelease ? Map.of() : Map.of("f1", Bytes.utf8("maintenance"))),
-        new TreeMap<>(firstRelease ? Map.of() : Map.of(SERVICE, Bytes.utf8("notice"))));
+        Set.of(Kind.NFT.code(), SERVICE),
+        new TreeMap<>(Map.of("f1", Bytes.utf8("maintenance"))),
+        new TreeMap<>(Map.of(SERVICE, Bytes.utf8("notice"))));
   }
 
   /** Returns at least one log entry of each type, in the order in which they are applied. */
