@@ -36,7 +36,6 @@ final class Maps {
     nft("add table inet shop");
     nft("add map " + CLIENTS + " { type ipv4_addr : mark; flags timeout; timeout 10m; size 3; }");
     try (NftMaps maps = HostMaps.open()) {
-      is("it is asked by netlink", HostMaps.withoutNetlink().orElse(""), "");
       MapShape map = maps.find(CLIENTS).orElseThrow();
       is("the map is known", maps.all(), List.of(map));
       times(maps, map);

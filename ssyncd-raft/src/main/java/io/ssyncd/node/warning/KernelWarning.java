@@ -153,8 +153,7 @@ public enum KernelWarning implements WarningType {
       WarningPrivacy.PRIVATE,
       "The kernel's nftables cannot be queried through netlink",
       "Give the daemon CAP_NET_ADMIN, and run modprobe nf_tables.",
-      "The daemon cannot query nftables through netlink. If possible, it runs the `nft` program"
-          + " instead, which uses about ten times as much CPU.",
+      "The daemon cannot query nftables through netlink, so it cannot replicate nftables maps.",
       "The message gives the cause. The daemon needs CAP_NET_ADMIN, the kernel needs `nf_tables`,"
           + " and Java needs a temporary directory that is not mounted `noexec`.");
 

@@ -23,7 +23,6 @@ import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -39,12 +38,6 @@ import java.util.stream.Stream;
  * failover.
  */
 public final class NftEndpoint implements ClusterAwareEndpoint {
-  /**
-   * The readiness check interval when netlink is unavailable. It is longer because each check then
-   * runs the nft program several times.
-   */
-  private static final Duration PROGRAM_INTERVAL = Duration.ofSeconds(5);
-
   private final NftSource source;
   private final SharedNftConnection maps;
   private final NftSink sink;
@@ -84,7 +77,7 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
     this.readiness =
         new ReadinessPoller(
             "the nftables maps",
-            HostMaps.withoutNetlink().isEmpty() ? ReadinessPoller.INTERVAL : PROGRAM_INTERVAL,
+            ReadinessPoller.INTERVAL,
             new ReadinessPoller.Check() {
               @Override
               public Readiness run(TableView table) throws IOException {

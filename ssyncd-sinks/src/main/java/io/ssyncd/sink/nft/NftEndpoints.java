@@ -22,9 +22,13 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Creates the {@link NftEndpoint}, which reads and writes all configured nftables maps. */
 public final class NftEndpoints implements EndpointFactory {
+  private static final Logger log = LoggerFactory.getLogger(NftEndpoints.class);
+
   private final NftConfig config;
   private final List<Warning> objections;
 
@@ -59,7 +63,11 @@ public final class NftEndpoints implements EndpointFactory {
   @Override
   public void prepareToOpen() {
     if (!config.maps().toString().isEmpty()) {
-      Optional<String> unused = HostMaps.withoutNetlink();
+      try {
+        HostMaps.loadNativeLibrary();
+      } catch (IOException e) {
+        log.debug("Each attempt to open the nftables maps will report this failure.", e);
+      }
     }
   }
 

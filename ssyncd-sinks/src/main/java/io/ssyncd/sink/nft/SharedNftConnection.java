@@ -1,7 +1,6 @@
 package io.ssyncd.sink.nft;
 
 import io.ssyncd.node.FencedException;
-import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.MapsOpener;
 import io.ssyncd.source.nft.NftMaps;
 import java.io.IOException;
@@ -54,11 +53,10 @@ final class SharedNftConnection implements AutoCloseable {
 
   /**
    * Runs a quick query on the nftables maps. Returns {@code fallback} if the query fails, or if the
-   * connection is busy or closed. Also returns {@code fallback} if netlink is unavailable, because
-   * running the nft program instead would be too slow.
+   * connection is busy or closed.
    */
   <T> T tryQuery(NonBlockingMapQuery<T> query, T fallback) {
-    if (HostMaps.withoutNetlink().isPresent() || !lock.tryLock()) {
+    if (!lock.tryLock()) {
       return fallback;
     }
     try {

@@ -23,12 +23,7 @@ public final class NatRulesReader implements Closeable {
    * @throws IOException if the rules cannot be read, for example without CAP_NET_ADMIN
    */
   public NatRules read() throws IOException {
-    if (HostMaps.withoutNetlink().isPresent()) {
-      throw new IOException(
-          "cannot read the NAT rules, because the native library for kernel calls could not be"
-              + " loaded: "
-              + HostMaps.withoutNetlink().get());
-    }
+    HostMaps.loadNativeLibrary();
     try {
       return LegacyNatTable.read().union(readNatRulesFromNftables());
     } catch (IOException e) {

@@ -1,7 +1,6 @@
 package io.ssyncd.source.nft;
 
 import io.ssyncd.session.Bytes;
-import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -147,26 +146,6 @@ public record FieldTypes(List<FieldType> fields) {
    */
   public String text(Bytes registers) {
     return String.join(" . ", texts(registers));
-  }
-
-  /**
-   * Encodes an element's key or data for a replicated record. Returns empty if a field is missing
-   * or invalid.
-   *
-   * @param fieldTexts the value of each field, in nft syntax
-   */
-  Optional<Bytes> bytes(List<String> fieldTexts) {
-    ByteBuffer all = ByteBuffer.allocate(bytes());
-    for (int i = 0; i < fields.size(); i++) {
-      Optional<byte[]> value =
-          i < fieldTexts.size() ? fields.get(i).parse(fieldTexts.get(i)) : Optional.empty();
-      if (value.isEmpty()) {
-        return Optional.empty();
-      }
-      all.put(value.get());
-      all.position(Math.min(all.limit(), all.position() + 3 & ~3));
-    }
-    return Optional.of(Bytes.of(all.array()));
   }
 
   /** Returns the type in nft syntax, such as {@code ipv4_addr . inet_service}. */

@@ -27,9 +27,6 @@ final class NftChainGraph {
      * {@link #backends} may be incomplete.
      */
     boolean unknownBackends;
-
-    /** Whether the chain uses a verdict map with unknown elements, and so may jump to any chain. */
-    boolean unknownTargets;
   }
 
   private final Map<String, Chain> chains = new HashMap<>();
@@ -73,7 +70,7 @@ final class NftChainGraph {
         snat |= chain.snat;
         backends.addAll(chain.backends);
         unknownBackends |= chain.unknownBackends;
-        pending.addAll(chain.unknownTargets ? chains.keySet() : chain.targets);
+        pending.addAll(chain.targets);
       }
     }
     return new NftTableRuleSummary(

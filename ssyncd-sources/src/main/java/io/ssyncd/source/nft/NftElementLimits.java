@@ -1,7 +1,5 @@
 package io.ssyncd.source.nft;
 
-import java.util.Collection;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 
@@ -14,10 +12,6 @@ final class NftElementLimits {
 
   /** Expressions that only collect statistics. A replicated element can safely lose their state. */
   private static final Set<String> HARMLESS = Set.of("counter", "last");
-
-  /** Maps keywords of the nft program to the kernel's expression names. */
-  private static final Map<String, String> WORDS =
-      Map.of("limit", "limit", "quota", "quota", "ct", "connlimit");
 
   private NftElementLimits() {}
 
@@ -37,10 +31,5 @@ final class NftElementLimits {
    */
   static Optional<String> nameIfLimitsTraffic(NetlinkAttributes expression) {
     return Optional.of(expression.readString(NAME)).filter(name -> !HARMLESS.contains(name));
-  }
-
-  /** Returns the kernel's name for the first limit among the words of nft output, if any. */
-  static Optional<String> findTrafficLimitExpression(Collection<String> nftOutputWords) {
-    return nftOutputWords.stream().filter(WORDS::containsKey).map(WORDS::get).findFirst();
   }
 }

@@ -259,11 +259,11 @@ final class NftPoller implements Runnable {
     String name = map.mapShape().name();
     try {
       NftMaps from = openMapsIfNeeded();
-      long begin = cpuOrElapsedTimeNanos(from);
+      long begin = ProcessorTime.nanos();
       NftMapScan scan = new NftMapScan(map, clock.behindMillis(), () -> stopped);
       boolean same =
           fullScan ? scan.tryScanAllElements(from) : scan.tryLookUpExpiringElements(from);
-      long cost = cpuOrElapsedTimeNanos(from) - begin;
+      long cost = ProcessorTime.nanos() - begin;
       long now = System.nanoTime();
       map.scheduleExpiryCheck(now, cost);
       health.clear(KernelWarning.TABLE_UNREADABLE.code(), name);
@@ -291,15 +291,6 @@ final class NftPoller implements Runnable {
     }
   }
 
-  /**
-   * Reads the clock that measures a scan's cost. That clock is normally the thread's CPU time. If
-   * the external nft program does the scan, elapsed time is used, because the program's CPU time is
-   * unavailable.
-   */
-  private static long cpuOrElapsedTimeNanos(NftMaps maps) {
-    return maps instanceof CommandLineNftMaps ? System.nanoTime() : ProcessorTime.nanos();
-  }
-
   private void updateMapFullWarning(NftMapTracker map) {
     MapShape shape = map.mapShape();
     if (shape.size() > 0 && map.elementCount() * 10L >= shape.size() * 9L) {
@@ -320,14 +311,6 @@ final class NftPoller implements Runnable {
     if (now == null) {
       now = opener.open();
       maps = now;
-      if (now instanceof CommandLineNftMaps) {
-        String why = HostMaps.withoutNetlink().orElse("");
-        String text =
-            "Netlink is unavailable, so ssyncd reads the nftables maps with the nft program, which"
-                + " uses about ten times as much CPU: "
-                + why;
-        health.warn(UNAVAILABLE, "netlink", text);
-      }
     }
     return now;
   }

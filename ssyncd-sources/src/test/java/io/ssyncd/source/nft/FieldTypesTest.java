@@ -5,12 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteOrder;
 import java.util.HexFormat;
-import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Tests that field types use nft's type codes and names, and the byte layouts of the kernel and of
@@ -32,42 +30,18 @@ class FieldTypesTest {
     "0x9313,           ether_addr . inet_proto . mark, 0200000a0bff00000600000000000201,"
         + " 02:00:00:0a:0b:ff . 6 . 0x201",
   })
-  void formatsAndParsesFieldsInNftSyntax(String code, String name, String hex, String text) {
+  void formatsFieldsInNftSyntax(String code, String name, String hex, String text) {
     FieldTypes types = FieldTypes.of(Integer.decode(code)).orElseThrow();
     assertThat(types).hasToString(name);
     assertThat(types.code()).isEqualTo(Integer.decode(code));
     Bytes bytes = bytes(hex);
     assertThat(types.bytes()).isEqualTo(bytes.length());
     assertThat(types.text(bytes)).isEqualTo(text);
-    assertThat(types.bytes(List.of(text.split(" . ")))).contains(bytes);
-  }
-
-  @ParameterizedTest
-  @ValueSource(
-      strings = {
-        "10.1.0",
-        "10.1.0.256",
-        "10.1.0.7.8",
-        "1.2.3.-4",
-        "",
-        "localhost",
-        "::1",
-        "10.1.0.7 "
-      })
-  void rejectsInvalidAddresses(String text) {
-    assertThat(FieldType.IPV4_ADDR.parse(text)).isEmpty();
-    assertThat(FieldType.IPV6_ADDR.parse(text.replace("::1", "::1::"))).isEmpty();
-    assertThat(FieldType.ETHER_ADDR.parse(text)).isEmpty();
   }
 
   @Test
-  void rejectsOutOfRangeNumbers() {
-    assertThat(FieldType.INET_SERVICE.parse("65536")).isEmpty();
-    assertThat(FieldType.INET_PROTO.parse("-1")).isEmpty();
-    assertThat(FieldType.INET_PROTO.parse("tcp")).isEmpty();
-    assertThat(FieldType.MARK.parse("0x100000000")).isEmpty();
+  void formatsAValueOfTheWrongLengthInHexadecimal() {
     FieldTypes two = FieldTypes.of(0x1cd).orElseThrow();
-    assertThat(two.bytes(List.of("10.1.0.7"))).isEmpty();
     assertThat(two.text(bytes("0a010007"))).isEqualTo("0a010007");
   }
 

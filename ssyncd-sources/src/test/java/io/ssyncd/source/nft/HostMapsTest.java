@@ -11,14 +11,11 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
 
-/**
- * Tests that the daemon falls back to the nft program if native calls are unavailable, and reports
- * a missing CAP_NET_ADMIN.
- */
+/** Tests the errors for a native library that cannot be loaded and a missing CAP_NET_ADMIN. */
 @EnabledIf("io.ssyncd.testkit.NetworkNamespace#isRunningAsRoot")
 @Tag("nftables")
 class HostMapsTest {
-  /** Runs in a child JVM and prints how that process can access nftables. */
+  /** Runs in a child JVM and prints the number of maps. */
   static final class NftAccessProbe {
     private NftAccessProbe() {}
 
@@ -30,8 +27,7 @@ class HostMapsTest {
         }
       }
       try (NftMaps maps = HostMaps.open()) {
-        System.out.println(maps.getClass().getSimpleName() + " " + maps.all().size());
-        System.out.println(HostMaps.withoutNetlink().orElse("netlink"));
+        System.out.println(maps.all().size());
       }
     }
   }
@@ -57,15 +53,13 @@ class HostMapsTest {
   private static final String JAVA = ProcessHandle.current().info().command().orElseThrow();
 
   @Test
-  void fallsBackToTheNftProgramIfTheNativeLibraryCannotBeExtracted() throws Exception {
+  void namesTheRemedyIfTheNativeLibraryCannotBeExtracted() throws Exception {
     try (NetworkNamespace namespace = NetworkNamespace.create()) {
       namespace.run("nft", "add table ip shop; add set ip shop clients { type ipv4_addr; }");
       List<String> enter = List.of("ip", "netns", "exec", namespace.name());
-      assertThat(runProbe(enter, "-Dsome=thing").assertSuccess().stdout())
-          .isEqualTo("NetlinkNftMaps 1\nnetlink\n");
-      assertThat(runProbe(enter, "-Djffi.extract.dir=/proc/sys").assertSuccess().stdout())
-          .startsWith("CommandLineNftMaps 1\n")
-          .doesNotContain("netlink");
+      assertThat(runProbe(enter, "-Dsome=thing").assertSuccess().stdout()).isEqualTo("1\n");
+      assertThat(runProbe(enter, "-Djffi.extract.dir=/proc/sys").stderr())
+          .contains("IOException: cannot load the native library", "-Djffi.extract.dir=DIR");
     }
   }
 

@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.within;
 import static org.awaitility.Awaitility.await;
 
+import com.google.common.base.Splitter;
+import com.google.common.net.InetAddresses;
+import com.google.common.primitives.Longs;
+import io.netty.util.NetUtil;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.source.nft.Refusal.Why;
 import io.ssyncd.testkit.NetworkNamespace;
@@ -12,6 +16,8 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -20,9 +26,8 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIf;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 /**
  * Tests reading and writing each type of nftables map on a real kernel, and the writes that the
@@ -56,10 +61,8 @@ class KernelMapsTest {
     namespace.run("nft", "flush ruleset");
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void writtenElementsOfEveryTypeAreReadableWithNftCommand(NftAccessMethod accessMethod)
-      throws Exception {
+  @Test
+  void writtenElementsOfEveryTypeAreReadableWithNftCommand() throws Exception {
     List<String> types =
         List.of(
             "ipv4_addr = 10.1.0.7",
@@ -73,8 +76,7 @@ class KernelMapsTest {
             "ether_addr . inet_proto . mark = 02:00:00:0a:0b:ff . 6 . 0x80000201",
             "ipv6_addr . ipv4_addr . inet_service = fe80::7 . 1.2.3.4 . 1");
     List<String> families = List.of("netdev", "inet", "ip", "ip6", "bridge", "arp");
-    for (String family :
-        accessMethod == NftAccessMethod.NETLINK ? families : families.subList(0, 1)) {
+    for (String family : families) {
       namespace.run("nft", "add table " + family + " t");
       for (int i = 0; i < types.size(); i++) {
         String[] key = types.get(i).split(" = ");
@@ -85,7 +87,7 @@ class KernelMapsTest {
             "add map " + map + " { type " + key[0] + " : " + data[0] + "; flags timeout; }",
             "; add set " + map + ".set { type " + key[0] + "; timeout 1h; }");
       }
-      try (NftMaps maps = accessMethod.open(namespace)) {
+      try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
         for (int i = 0; i < types.size(); i++) {
           String[] key = types.get(i).split(" = ");
           String[] data = types.get(types.size() - 1 - i).split(" = ");
@@ -124,7 +126,20 @@ class KernelMapsTest {
   }
 
   private static Bytes bytes(FieldTypes types, String text) {
-    return types.swapMarks(types.bytes(List.of(text.split(" . "))).orElseThrow());
+    ByteBuffer all = ByteBuffer.allocate(types.bytes());
+    Iterator<String> words = Splitter.on(" . ").split(text).iterator();
+    for (FieldType field : types.fields()) {
+      String word = words.next();
+      all.position(all.position() + 3 & ~3);
+      switch (field) {
+        case IPV4_ADDR -> all.put(InetAddresses.forString(word).getAddress());
+        case IPV6_ADDR -> all.put(NetUtil.getByName(word, true).getAddress());
+        case ETHER_ADDR -> all.put(HexFormat.ofDelimiter(":").parseHex(word));
+        case INET_PROTO, INET_SERVICE, MARK ->
+            all.put(Longs.toByteArray(Long.decode(word)), 8 - field.bytes(), field.bytes());
+      }
+    }
+    return types.swapMarks(Bytes.of(all.array()));
   }
 
   private static List<Element> list(NftMaps maps, MapShape map) throws IOException {
@@ -133,9 +148,8 @@ class KernelMapsTest {
     return all;
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void reportsMapPropertiesAndWhyAMapIsUnsupported(NftAccessMethod accessMethod) throws Exception {
+  @Test
+  void reportsMapPropertiesAndWhyAMapIsUnsupported() throws Exception {
     String longest = "m".repeat(255 - "inet shop ".length());
     namespace.run(
         "nft",
@@ -161,7 +175,7 @@ class KernelMapsTest {
         }
         """
             .formatted(longest, longest));
-    try (NftMaps maps = accessMethod.open(namespace)) {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       List<MapShape> all = maps.all();
       MapShape clients = all.get(0);
       assertThat(clients.name()).isEqualTo(CLIENTS);
@@ -198,9 +212,8 @@ class KernelMapsTest {
   }
 
   /** A ruleset reload creates a different map, even if its name and contents are the same. */
-  @ParameterizedTest
-  @EnumSource
-  void mapIdentityChangesOnRecreationButNotOnFlush(NftAccessMethod accessMethod) throws Exception {
+  @Test
+  void mapIdentityChangesOnRecreationButNotOnFlush() throws Exception {
     String table = "add table inet shop; add map " + CLIENTS + " { type ipv4_addr : mark; }";
     String[] changes = {
       "delete map inet shop clients; " + table,
@@ -208,7 +221,7 @@ class KernelMapsTest {
       "flush ruleset; add table ip other; " + table,
     };
     namespace.run("nft", table);
-    try (NftMaps maps = accessMethod.open(namespace)) {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       Set<String> identities = new java.util.HashSet<>();
       for (String change : changes) {
         String before = maps.find(CLIENTS).orElseThrow().identity();
@@ -226,10 +239,9 @@ class KernelMapsTest {
    * Deleting and re-adding an element must store exactly the new value and expiry, whatever the old
    * ones were.
    */
-  @ParameterizedTest
-  @EnumSource
-  void writeStoresExactValueAndExpiryOfElement(NftAccessMethod accessMethod) throws Exception {
-    try (NftMaps maps = accessMethod.open(namespace)) {
+  @Test
+  void writeStoresExactValueAndExpiryOfElement() throws Exception {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 10m; size 2;");
       long now = System.currentTimeMillis();
       Element first = element(1, 0x200, 0, now + MINUTE);
@@ -265,11 +277,9 @@ class KernelMapsTest {
     }
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void rejectedWriteNamesTheElementAndChangesNothing(NftAccessMethod accessMethod)
-      throws Exception {
-    try (NftMaps maps = accessMethod.open(namespace)) {
+  @Test
+  void rejectedWriteNamesTheElementAndChangesNothing() throws Exception {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 10m; size 3;");
       long end = System.currentTimeMillis() + 5 * MINUTE;
       Element one = element(1, 0x200, 0, end);
@@ -305,10 +315,9 @@ class KernelMapsTest {
   }
 
   /** Counters and comments on an element must not disturb the parsing of its key and value. */
-  @ParameterizedTest
-  @EnumSource
-  void readsElementsWithCountersCommentsOrNoExpiry(NftAccessMethod accessMethod) throws Exception {
-    try (NftMaps maps = accessMethod.open(namespace)) {
+  @Test
+  void readsElementsWithCountersCommentsOrNoExpiry() throws Exception {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       MapShape map = createClientsMap(maps, "flags timeout; counter;");
       namespace.run(
           "nft",
@@ -330,9 +339,8 @@ class KernelMapsTest {
    * An element replicated without its rate limit would make the rule drop all packets from that
    * client.
    */
-  @ParameterizedTest
-  @EnumSource
-  void listingASetOmitsElementsThatHaveARateLimit(NftAccessMethod accessMethod) throws Exception {
+  @Test
+  void listingASetOmitsElementsThatHaveARateLimit() throws Exception {
     namespace.run(
         "nft",
         """
@@ -348,7 +356,7 @@ class KernelMapsTest {
     namespace.sendUdpPacketsToSelf("127.0.0.1", 1);
     namespace.addLoopbackAddress("10.0.0.2");
     namespace.sendUdpPacketsToSelf("10.0.0.2", 1);
-    try (NftMaps maps = accessMethod.open(namespace)) {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       MapShape map = maps.find(CLIENTS).orElseThrow();
       Bytes limited = Bytes.of(new byte[] {127, 0, 0, 1});
       Bytes counted = key(2);
@@ -360,10 +368,9 @@ class KernelMapsTest {
   }
 
   /** The kernel keeps an expired element for a few seconds, until its garbage collector runs. */
-  @ParameterizedTest
-  @EnumSource
-  void listingOmitsExpiredElements(NftAccessMethod accessMethod) throws Exception {
-    try (NftMaps maps = accessMethod.open(namespace)) {
+  @Test
+  void listingOmitsExpiredElements() throws Exception {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 10m;");
       long end = System.currentTimeMillis() + 200;
       assertThat(maps.write(map, List.of(), List.of(element(1, 1, 0, end)))).isEmpty();
@@ -373,10 +380,9 @@ class KernelMapsTest {
     }
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void largeBatchOfElementsCanBeWrittenAndReadBack(NftAccessMethod accessMethod) throws Exception {
-    try (NftMaps maps = accessMethod.open(namespace)) {
+  @Test
+  void largeBatchOfElementsCanBeWrittenAndReadBack() throws Exception {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 1h;");
       long now = System.currentTimeMillis();
       List<Element> all =
@@ -408,10 +414,9 @@ class KernelMapsTest {
     return System.currentTimeMillis() - began + 2 * TICK;
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void listingCanBeRetriedAfterTheConsumerThrows(NftAccessMethod accessMethod) throws Exception {
-    try (NftMaps maps = accessMethod.open(namespace)) {
+  @Test
+  void listingCanBeRetriedAfterTheConsumerThrows() throws Exception {
+    try (NftMaps maps = namespace.callInNamespace(HostMaps::open)) {
       MapShape map = createClientsMap(maps, "flags timeout; timeout 1h;");
       // Use enough elements that the listing needs several reads.
       List<Element> all =

@@ -8,16 +8,13 @@ import java.net.InetAddress;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 
 class NftTableRuleSummaryTest {
   @Test
   void ignoresUnreachableChainsAndDormantTables() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     try (NetworkNamespace host = NetworkNamespace.create();
-        NftMaps netlink = host.callInNamespace(NetlinkNftMaps::new);
-        NftMaps program = new CommandLineNftMaps(List.of("ip", "netns", "exec", host.name()))) {
+        NftMaps maps = host.callInNamespace(HostMaps::open)) {
       host.run(
           "nft",
           """
@@ -35,28 +32,22 @@ class NftTableRuleSummaryTest {
             chain orphan { type nat hook prerouting priority 0; dnat ip to 10.0.0.1; }
           }
           """);
-      for (NftMaps maps : List.of(netlink, program)) {
-        Set<InetAddress> backends =
-            maps == netlink ? Set.of(InetAddress.getByName("2001:db8::1")) : Set.of();
-        assertThat(maps.summarizeActiveRules("inet shop"))
-            .contains(
-                new NftTableRuleSummary(
-                    Set.of("used"), false, true, backends, true, Set.of("empty")));
-        assertThat(maps.summarizeActiveRules("inet other").orElseThrow().hasSnatRule()).isFalse();
-      }
+      Set<InetAddress> backends = Set.of(InetAddress.getByName("2001:db8::1"));
+      assertThat(maps.summarizeActiveRules("inet shop"))
+          .contains(
+              new NftTableRuleSummary(
+                  Set.of("used"), false, true, backends, true, Set.of("empty")));
+      assertThat(maps.summarizeActiveRules("inet other").orElseThrow().hasSnatRule()).isFalse();
       host.run("nft", "add table inet shop { flags dormant; }");
-      for (NftMaps maps : List.of(netlink, program)) {
-        assertThat(maps.summarizeActiveRules("inet shop").orElseThrow().usedMaps()).isEmpty();
-      }
+      assertThat(maps.summarizeActiveRules("inet shop").orElseThrow().usedMaps()).isEmpty();
     }
   }
 
-  @ParameterizedTest
-  @EnumSource
-  void listsTheBackendsInTheInlineMapsOfOneChain(NftAccessMethod method) throws Exception {
+  @Test
+  void listsTheBackendsInTheInlineMapsOfOneChain() throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "needs root for network namespaces");
     try (NetworkNamespace host = NetworkNamespace.create();
-        NftMaps maps = method.open(host)) {
+        NftMaps maps = host.callInNamespace(HostMaps::open)) {
       host.run(
           "nft",
           """
