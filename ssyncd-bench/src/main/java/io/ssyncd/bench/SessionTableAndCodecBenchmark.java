@@ -1,20 +1,20 @@
 package io.ssyncd.bench;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.session.Interner;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.session.internal.Interner;
+import io.ssyncd.table.state.SessionTable;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

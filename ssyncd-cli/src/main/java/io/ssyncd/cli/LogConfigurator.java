@@ -79,7 +79,7 @@ public final class LogConfigurator extends ContextAwareBase implements Configura
     // Atomix also logs under the names of two subclasses.
     Level atomix = Level.toLevel(System.getProperty("ssyncd.log.atomix", "ERROR"));
     loggers.getLogger("io.atomix").setLevel(atomix);
-    loggers.getLogger("io.ssyncd.log.atomix.ServerContext").setLevel(atomix);
+    loggers.getLogger("io.ssyncd.log.atomix.server.ServerContext").setLevel(atomix);
     loggers.getLogger("io.ssyncd.log.atomix.storage.EntryApplier").setLevel(atomix);
   }
 

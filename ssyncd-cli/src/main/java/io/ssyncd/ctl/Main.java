@@ -1,12 +1,12 @@
 package io.ssyncd.ctl;
 
 import io.ssyncd.cli.UsageErrorHandler;
+import io.ssyncd.cli.Version;
 import io.ssyncd.ctl.args.OverrideKindText;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.CliContext.Format;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.terminal.Terminal;
-import io.ssyncd.daemon.Version;
 import io.ssyncd.daemon.control.api.ExitCode;
 import java.io.PrintStream;
 import java.io.PrintWriter;

@@ -1,15 +1,15 @@
 package io.ssyncd.daemon;
 
 import io.ssyncd.daemon.check.RestartCheck;
-import io.ssyncd.daemon.settings.ConfigFileParser;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsException;
-import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.daemon.settings.internal.ConfigFileParser;
+import io.ssyncd.daemon.settings.internal.SettingsException;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.internal.StatusPart;
 import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.node.warning.WarningField;
 import java.io.IOException;

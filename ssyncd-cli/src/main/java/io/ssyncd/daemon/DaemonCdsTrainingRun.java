@@ -2,12 +2,12 @@ package io.ssyncd.daemon;
 
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsException;
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsException;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.tls.Authority;
-import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.internal.NodeChange;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

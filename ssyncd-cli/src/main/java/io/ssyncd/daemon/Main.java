@@ -2,6 +2,7 @@ package io.ssyncd.daemon;
 
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.UsageErrorHandler;
+import io.ssyncd.cli.Version;
 import io.ssyncd.daemon.check.HostRequirementsCheck;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.data.DatasetControlAndMonitoring;
@@ -10,8 +11,8 @@ import io.ssyncd.daemon.pair.PairModeOptions;
 import io.ssyncd.daemon.pair.PairModeStartup;
 import io.ssyncd.daemon.pair.PairModeStartupException;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsException;
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsException;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.daemon.systemd.NativeLibraryCheck;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * <p>The kernel names a process after its executable, here {@code java}. Writing to {@code
  * /proc/self/comm} renames the process (see proc(5)); the kernel keeps the first 15 bytes.
  */
-public final class ProcessRenamer {
+final class ProcessRenamer {
   private static final Logger log = LoggerFactory.getLogger(ProcessRenamer.class);
   private static final Path COMM = Path.of("/proc/self/comm");
 

@@ -5,10 +5,10 @@ import io.ssyncd.cli.response.ReloadResponse;
 import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.settings.SettingCatalog;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsException;
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingCatalog;
+import io.ssyncd.daemon.settings.internal.SettingsException;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.source.settings.Reload;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * components that can apply them, and reports the keys that need a restart. An invalid file changes
  * nothing.
  */
-public final class ReloadHandler implements ControlHandler {
+final class ReloadHandler implements ControlHandler {
   private static final Logger log = LoggerFactory.getLogger(ReloadHandler.class);
 
   private final @Nullable Path file;

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon;
 
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.log.tls.Authority;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -1,6 +1,6 @@
 package io.ssyncd.manual;
 
-import io.ssyncd.daemon.settings.SettingCatalog;
+import io.ssyncd.daemon.settings.internal.SettingCatalog;
 import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.Setting;
 import io.ssyncd.source.settings.SettingGroup;

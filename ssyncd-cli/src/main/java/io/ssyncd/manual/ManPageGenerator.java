@@ -1,7 +1,7 @@
 package io.ssyncd.manual;
 
-import io.ssyncd.daemon.Version;
-import io.ssyncd.daemon.settings.SettingCatalog;
+import io.ssyncd.cli.Version;
+import io.ssyncd.daemon.settings.internal.SettingCatalog;
 import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.ssyncd.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

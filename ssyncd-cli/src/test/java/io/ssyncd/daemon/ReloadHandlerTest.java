@@ -7,7 +7,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.session.Feed;
 import io.ssyncd.source.settings.Reload;
 import java.io.IOException;

@@ -2,7 +2,7 @@ package io.ssyncd.daemon;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.sink.pound.PoundEndpoints;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import java.nio.file.Files;

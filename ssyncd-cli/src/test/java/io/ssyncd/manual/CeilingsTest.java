@@ -2,7 +2,7 @@ package io.ssyncd.manual;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.daemon.settings.SettingCatalog;
+import io.ssyncd.daemon.settings.internal.SettingCatalog;
 import io.ssyncd.node.warning.WarningCatalogue;
 import org.junit.jupiter.api.Test;
 

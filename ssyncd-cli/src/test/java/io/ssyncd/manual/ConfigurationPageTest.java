@@ -3,7 +3,7 @@ package io.ssyncd.manual;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;

@@ -3,7 +3,7 @@ package io.ssyncd.manual;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.daemon.settings.SettingCatalog;
+import io.ssyncd.daemon.settings.internal.SettingCatalog;
 import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

@@ -3,7 +3,7 @@ package io.ssyncd.embed;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.AtomixLog;
-import io.ssyncd.log.atomix.AtomixTuning;
+import io.ssyncd.log.atomix.base.AtomixTuning;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.BindException;

@@ -1,5 +1,9 @@
 package io.ssyncd.log;
 
+import io.ssyncd.log.internal.InitialState;
+import io.ssyncd.log.internal.LogCursor;
+import io.ssyncd.log.internal.LogFigures;
+import io.ssyncd.log.internal.LogMember;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Comparator;

@@ -20,7 +20,7 @@ public interface ClusterLink {
   /**
    * Proposes a log entry for this service. Any member may call this.
    *
-   * @param content the payload, at most {@link io.ssyncd.log.EntryCodec#MAX_SERVICE_BYTES}
+   * @param content the payload, at most {@link io.ssyncd.log.entry.EntryCodec#MAX_SERVICE_BYTES}
    * @return the result of {@link ClusterService#apply}, once the entry is applied locally. Fails
    *     with {@link io.ssyncd.log.LogUnavailableException} after a timeout, or while any member
    *     does not support the service

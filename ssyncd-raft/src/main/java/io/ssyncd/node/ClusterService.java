@@ -23,7 +23,7 @@ import java.util.function.LongSupplier;
 public interface ClusterService extends StateMachine, ReplicatedLog.Questions {
   /**
    * Returns the code that identifies this service in log entries and messages, from {@link
-   * io.ssyncd.log.EntryCodec#FIRST_SERVICE} to 255. A code must never change or be reused.
+   * io.ssyncd.log.entry.EntryCodec#FIRST_SERVICE} to 255. A code must never change or be reused.
    */
   int code();
 

@@ -1,5 +1,6 @@
 package io.ssyncd.node;
 
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.SessionRecord;
 import java.util.List;

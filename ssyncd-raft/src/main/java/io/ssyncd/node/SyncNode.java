@@ -1,22 +1,34 @@
 package io.ssyncd.node;
 
-import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.LogFigures;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.internal.LogFigures;
 import io.ssyncd.node.admin.BackupFile;
 import io.ssyncd.node.base.DataDirectory;
 import io.ssyncd.node.base.MaintenanceModeFlag;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.diff.TableDiff;
-import io.ssyncd.node.diff.TableDiffs;
+import io.ssyncd.node.diff.internal.TableDiffs;
 import io.ssyncd.node.handover.VerifiedHandovers;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.history.LogHistory;
+import io.ssyncd.node.internal.FollowedSinks;
+import io.ssyncd.node.internal.LeaderChange;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
+import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.PurgeReport;
+import io.ssyncd.node.internal.RecordImport;
+import io.ssyncd.node.internal.RestoreRefusedException;
+import io.ssyncd.node.internal.RestoreReport;
+import io.ssyncd.node.internal.StatusPart;
+import io.ssyncd.node.internal.UnknownFarmException;
+import io.ssyncd.node.internal.WriteReport;
+import io.ssyncd.node.internal.WriteRequest;
 import io.ssyncd.node.lifecycle.NodeComponents;
 import io.ssyncd.node.lifecycle.NodeShutdown;
 import io.ssyncd.node.peer.ServingRank;
@@ -29,10 +41,10 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.SavedTable;
-import io.ssyncd.table.SessionTable;
-import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.SavedTable;
+import io.ssyncd.table.state.SessionTable;
+import io.ssyncd.table.state.TableListener;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -451,7 +463,7 @@ public final class SyncNode implements AutoCloseable {
    * only one restore runs at a time. {@linkplain Kind#isOverride Overrides} stay as they are.
    *
    * @param otherCluster whether to accept a snapshot from a cluster with a different name
-   * @throws io.ssyncd.table.UnusableSnapshotException if the snapshot is damaged
+   * @throws io.ssyncd.table.state.UnusableSnapshotException if the snapshot is damaged
    * @throws RestoreRefusedException if the snapshot is intact but does not fit this cluster
    * @throws LogUnavailableException if the outcome is unknown; repeat the restore
    */

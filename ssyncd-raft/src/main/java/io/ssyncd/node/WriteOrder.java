@@ -1,5 +1,6 @@
 package io.ssyncd.node;
 
+import io.ssyncd.node.internal.WriteRequest;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.util.Set;

@@ -1,11 +1,12 @@
 package io.ssyncd.table;
 
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.state.TableDigest;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

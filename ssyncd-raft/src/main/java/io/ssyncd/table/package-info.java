@@ -1,10 +1,4 @@
-/**
- * The Raft state machine that holds the replicated records, with its digests and snapshots. Start
- * with {@link SessionTable}.
- *
- * <p>Applying an entry must be deterministic, so it does not depend on a clock, a size limit or the
- * local configuration. The member that proposes an entry handles those.
- */
+/** Read access to the replicated records. Start with {@link TableView}. */
 @NullMarked
 package io.ssyncd.table;
 

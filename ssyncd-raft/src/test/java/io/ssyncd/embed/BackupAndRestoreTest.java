@@ -7,9 +7,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.table.SavedTableWriter;
-import io.ssyncd.table.SessionTable;
-import io.ssyncd.table.TableCopy;
+import io.ssyncd.table.state.SavedTableWriter;
+import io.ssyncd.table.state.SessionTable;
+import io.ssyncd.table.state.TableCopy;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;

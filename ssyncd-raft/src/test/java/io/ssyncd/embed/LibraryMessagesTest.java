@@ -11,7 +11,7 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.atomix.AtomixLog;
-import io.ssyncd.log.atomix.AtomixTuning;
+import io.ssyncd.log.atomix.base.AtomixTuning;
 import io.ssyncd.log.tls.Authority;
 import java.nio.file.Files;
 import java.nio.file.Path;

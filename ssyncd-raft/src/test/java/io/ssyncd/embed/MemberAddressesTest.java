@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.atomix.AtomixLog;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.log.tls.Authority;
 import io.ssyncd.node.Warning;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package io.ssyncd.embed;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.atomix.AtomixLog;
-import io.ssyncd.log.atomix.AtomixTuning;
+import io.ssyncd.log.atomix.base.AtomixTuning;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,6 +2,9 @@ package io.ssyncd.log;
 
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.log.internal.LogCursor;
+import io.ssyncd.log.internal.LogSlice;
+import io.ssyncd.log.internal.LoggedEntry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,5 +1,7 @@
 package io.ssyncd.log;
 
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,5 +1,9 @@
 package io.ssyncd.log;
 
+import io.ssyncd.log.internal.LogCursor;
+import io.ssyncd.log.internal.LogMember;
+import io.ssyncd.log.internal.LogSlice;
+import io.ssyncd.log.internal.LoggedEntry;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import java.util.ArrayList;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster.Node;
+import io.ssyncd.log.internal.LogMember;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.TimeUnit;

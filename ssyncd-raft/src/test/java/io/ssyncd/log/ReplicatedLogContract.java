@@ -8,6 +8,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster.Node;
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.LogCursor;
+import io.ssyncd.log.internal.LogMember;
+import io.ssyncd.log.internal.LogSlice;
+import io.ssyncd.log.internal.LoggedEntry;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -5,9 +5,10 @@ import static io.ssyncd.node.TestCluster.F2;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.node.LeadershipTransferDecision.Verdict;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.Readiness.Impact;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
+import io.ssyncd.node.internal.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;

@@ -4,7 +4,8 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry.Operation;
+import io.ssyncd.log.entry.Entry.Operation;
+import io.ssyncd.node.internal.WriteRequest;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.history.RecordHistory;
+import io.ssyncd.node.internal.LeaderChange;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.SessionKey;
 import java.nio.file.Path;

@@ -2,6 +2,7 @@ package io.ssyncd.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.internal.HostClock;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;

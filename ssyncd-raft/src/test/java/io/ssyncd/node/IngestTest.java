@@ -6,8 +6,8 @@ import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.HttpSession;

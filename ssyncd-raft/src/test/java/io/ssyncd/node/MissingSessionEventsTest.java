@@ -7,8 +7,8 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;

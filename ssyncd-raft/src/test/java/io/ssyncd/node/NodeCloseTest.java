@@ -5,9 +5,9 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.base.DataDirectory;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Kind;

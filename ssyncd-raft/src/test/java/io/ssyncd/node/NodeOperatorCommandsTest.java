@@ -6,9 +6,12 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.node.WriteReport.Result;
+import io.ssyncd.log.entry.Entry.Operation;
+import io.ssyncd.node.internal.UnknownFarmException;
+import io.ssyncd.node.internal.WriteReport;
+import io.ssyncd.node.internal.WriteReport.Result;
+import io.ssyncd.node.internal.WriteRequest;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;

@@ -4,7 +4,7 @@ import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.LogMember;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;

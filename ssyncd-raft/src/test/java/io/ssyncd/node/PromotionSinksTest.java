@@ -4,7 +4,7 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.F2;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry.Operation;
+import io.ssyncd.log.entry.Entry.Operation;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import java.time.Duration;

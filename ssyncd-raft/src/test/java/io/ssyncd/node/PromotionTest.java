@@ -3,8 +3,8 @@ package io.ssyncd.node;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.lifecycle.NodeEventDispatcher;
 import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.session.Kind;

@@ -4,7 +4,8 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
+import io.ssyncd.node.internal.RestoreRefusedException;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpSession;

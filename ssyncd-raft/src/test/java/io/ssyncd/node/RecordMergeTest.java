@@ -4,8 +4,8 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Bytes;
@@ -19,7 +19,7 @@ import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.TableListener;
+import io.ssyncd.table.state.TableListener;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.node.feed.SinkWriteHealthTracker;
+import io.ssyncd.node.internal.WriteRequest;
 import io.ssyncd.node.replication.LeaderPromotion;
 import io.ssyncd.session.Kind;
 import java.util.Set;

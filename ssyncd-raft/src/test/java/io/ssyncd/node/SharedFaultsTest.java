@@ -4,8 +4,9 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.node.LeadershipTransferDecision.Verdict;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.node.internal.LeadershipTransferDecision.Verdict;
+import io.ssyncd.node.internal.StatusPart;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.HostWarning;

@@ -3,6 +3,7 @@ package io.ssyncd.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.node.internal.Strangers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

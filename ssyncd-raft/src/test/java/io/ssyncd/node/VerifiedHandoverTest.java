@@ -9,11 +9,11 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
+import io.ssyncd.node.internal.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.io.IOException;

@@ -3,6 +3,8 @@ package io.ssyncd.node;
 import static io.ssyncd.node.TestCluster.SETTLE_TIME;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.internal.WriteReport;
+import io.ssyncd.node.internal.WriteRequest;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Kind;
 import java.nio.file.Path;

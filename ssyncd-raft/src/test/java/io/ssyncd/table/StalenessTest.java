@@ -2,9 +2,9 @@ package io.ssyncd.table;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -17,8 +17,10 @@ import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import io.ssyncd.table.Staleness.Use;
+import io.ssyncd.table.state.ClearOrPurgeWatermark;
+import io.ssyncd.table.state.ClearOrPurgeWatermark.ClearOrPurgeTarget;
+import io.ssyncd.table.state.SessionTable;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -1,12 +1,12 @@
 package io.ssyncd.testkit;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.Intake;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.ClearOrPurgeWatermark;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.ClearOrPurgeWatermark;
+import io.ssyncd.table.state.SessionTable;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;

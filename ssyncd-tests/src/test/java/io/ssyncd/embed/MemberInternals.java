@@ -1,6 +1,6 @@
 package io.ssyncd.embed;
 
-import io.ssyncd.log.LogMember;
+import io.ssyncd.log.internal.LogMember;
 import java.util.List;
 
 /** Gives system tests access to a member's Raft log. */

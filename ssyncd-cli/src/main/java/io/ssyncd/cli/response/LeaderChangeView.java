@@ -1,6 +1,6 @@
 package io.ssyncd.cli.response;
 
-import io.ssyncd.node.LeaderChange;
+import io.ssyncd.node.internal.LeaderChange;
 import java.util.Optional;
 
 /**

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.cli.response.ResponseJson.Inline;
 import io.ssyncd.cli.response.ResponseJson.OmitIfDefault;
 import io.ssyncd.session.Kind;
-import io.ssyncd.table.SavedTable;
+import io.ssyncd.table.state.SavedTable;
 import java.time.Instant;
 import java.util.Collection;
 import java.util.List;

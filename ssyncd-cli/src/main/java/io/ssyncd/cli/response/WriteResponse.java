@@ -1,7 +1,7 @@
 package io.ssyncd.cli.response;
 
 import io.ssyncd.node.ScopeReport;
-import io.ssyncd.node.WriteReport;
+import io.ssyncd.node.internal.WriteReport;
 import io.ssyncd.session.Kind;
 import java.util.List;
 import java.util.Map;

@@ -1,19 +1,19 @@
 package io.ssyncd.ctl.snapshot;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.StagedBackup;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.IoErrorText;
-import io.ssyncd.daemon.StagedBackup;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsException;
-import io.ssyncd.daemon.settings.SettingsFile;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.daemon.settings.internal.SettingsException;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;

@@ -8,7 +8,7 @@ import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.session.Kind;
-import io.ssyncd.table.SavedTable;
+import io.ssyncd.table.state.SavedTable;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Arrays;

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.check;
 
-import io.ssyncd.daemon.settings.HostNameResolver;
+import io.ssyncd.daemon.settings.internal.HostNameResolver;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.node.Warning;

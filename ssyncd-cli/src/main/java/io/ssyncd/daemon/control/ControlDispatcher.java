@@ -24,7 +24,7 @@ import io.ssyncd.daemon.control.records.WriteHandler;
 import io.ssyncd.daemon.control.status.StatusHandlers;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Collections;

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.hooks;
 
-import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.internal.NodeChange;
 import java.util.Locale;
 
 /**

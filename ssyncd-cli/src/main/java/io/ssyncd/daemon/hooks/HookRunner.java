@@ -1,11 +1,11 @@
 package io.ssyncd.daemon.hooks;
 
 import io.ssyncd.log.concurrent.Threads;
-import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.StatusPart;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.source.program.ProgramRun;

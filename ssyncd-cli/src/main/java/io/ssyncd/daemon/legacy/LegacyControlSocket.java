@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.legacy;
 
 import io.ssyncd.daemon.control.api.ControlRequestDispatcher;
-import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.Warning;

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.pair;
 
-import io.ssyncd.daemon.settings.HostPort;
+import io.ssyncd.daemon.settings.internal.HostPort;
 import java.util.Optional;
 
 /**

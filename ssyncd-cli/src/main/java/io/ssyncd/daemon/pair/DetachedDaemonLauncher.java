@@ -7,7 +7,7 @@ import io.ssyncd.cli.response.ShowModeResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.log.process.ProcessLauncher;
-import io.ssyncd.node.Strangers;
+import io.ssyncd.node.internal.Strangers;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.URISyntaxException;

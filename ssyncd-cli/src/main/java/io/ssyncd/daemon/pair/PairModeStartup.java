@@ -4,7 +4,7 @@ import io.ssyncd.daemon.control.WaitingToJoinHandler;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.socket.ControlSocket;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.node.Identity;
+import io.ssyncd.node.internal.Identity;
 import io.ssyncd.node.warning.ClusterWarning;
 import java.io.IOException;
 import java.nio.channels.FileChannel;

@@ -36,8 +36,8 @@ public final class RecordKinds {
   private RecordKinds() {}
 
   /**
-   * Reads the settings that are specific to one record kind. {@link RecordKindSection} reads the
-   * settings common to all kinds.
+   * Reads the settings that are specific to one record kind. The daemon reads the settings common
+   * to all kinds.
    */
   public interface Reader {
     /**
@@ -58,11 +58,11 @@ public final class RecordKinds {
     ALL.put(kind, reader);
   }
 
-  static List<String> names() {
+  public static List<String> names() {
     return ALL.keySet().stream().map(Kind::word).toList();
   }
 
-  static SortedMap<Kind, Reader> readersByKind() {
+  public static SortedMap<Kind, Reader> readersByKind() {
     return Collections.unmodifiableSortedMap(ALL);
   }
 }

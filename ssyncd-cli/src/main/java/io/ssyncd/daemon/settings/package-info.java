@@ -1,7 +1,4 @@
-/**
- * Reads and validates the daemon's configuration file, and reports errors with file name and line.
- * Start with {@link SettingsFile}.
- */
+/** The daemon's settings as plug-ins see them. Start with {@link RecordKinds}. */
 @NullMarked
 package io.ssyncd.daemon.settings;
 

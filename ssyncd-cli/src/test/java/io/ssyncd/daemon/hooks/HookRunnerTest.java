@@ -3,9 +3,9 @@ package io.ssyncd.daemon.hooks;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.internal.NodeChange;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

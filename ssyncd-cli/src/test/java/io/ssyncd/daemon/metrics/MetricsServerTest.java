@@ -12,7 +12,7 @@ import io.prometheus.metrics.model.snapshots.CounterSnapshot.CounterDataPointSna
 import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.daemon.page.UpstreamDrain;
-import io.ssyncd.log.LogFigures;
+import io.ssyncd.log.internal.LogFigures;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.ServingRank;
 import java.io.IOException;

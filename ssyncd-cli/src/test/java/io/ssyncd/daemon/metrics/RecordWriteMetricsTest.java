@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.page.ReadyEndpoint;
 import io.ssyncd.daemon.page.StatusPage;
 import io.ssyncd.daemon.page.UpstreamDrain;
-import io.ssyncd.log.LogFigures;
+import io.ssyncd.log.internal.LogFigures;
 import io.ssyncd.node.DigestReport;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import io.ssyncd.daemon.metrics.MetricsServer;
-import io.ssyncd.log.LogFigures;
+import io.ssyncd.log.internal.LogFigures;
 import io.ssyncd.node.peer.ServingRank;
 import java.io.IOException;
 import java.net.InetAddress;

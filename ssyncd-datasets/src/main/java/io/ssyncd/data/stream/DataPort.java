@@ -4,7 +4,7 @@ import io.ssyncd.data.DatasetException;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.net.HostLookup;
 import io.ssyncd.log.net.SourceAddress;
-import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.log.tls.internal.MemberName;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -1,9 +1,9 @@
 package io.ssyncd.data.stream;
 
-import io.ssyncd.log.tls.Credentials;
-import io.ssyncd.log.tls.CredentialsException;
-import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
+import io.ssyncd.log.tls.internal.Credentials;
+import io.ssyncd.log.tls.internal.CredentialsException;
+import io.ssyncd.log.tls.internal.MemberName;
 import java.io.IOException;
 import java.net.Socket;
 import java.security.GeneralSecurityException;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.tls.Authority;
-import io.ssyncd.log.tls.MemberName;
 import io.ssyncd.log.tls.TlsFiles;
+import io.ssyncd.log.tls.internal.MemberName;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;

@@ -1,9 +1,9 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.Hash;
-import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.file.ChecksumAttribute;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.session.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;

@@ -10,7 +10,7 @@ import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.ThreeWayMerge;
 import io.ssyncd.files.TreeEntry;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;

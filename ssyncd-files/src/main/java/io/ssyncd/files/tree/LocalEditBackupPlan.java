@@ -1,7 +1,7 @@
 package io.ssyncd.files.tree;
 
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -6,7 +6,7 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;

@@ -4,7 +4,7 @@ import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.table.PackedKeyMap;
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;

@@ -1,7 +1,7 @@
 package io.ssyncd.haproxy.override;
 
-import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.session.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;

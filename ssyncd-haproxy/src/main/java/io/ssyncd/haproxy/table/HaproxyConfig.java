@@ -2,7 +2,7 @@ package io.ssyncd.haproxy.table;
 
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.StickEntry;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.source.nft.MapGlobs;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;

@@ -1,6 +1,6 @@
 package io.ssyncd.haproxy.table;
 
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;

@@ -4,7 +4,7 @@ import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableDefinition;
 import io.ssyncd.haproxy.peers.Varint;
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.table.packed.PackedMap;
 import io.ssyncd.table.packed.PackedMapView;

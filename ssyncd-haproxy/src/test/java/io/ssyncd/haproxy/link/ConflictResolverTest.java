@@ -18,7 +18,7 @@ import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.peers.TestEntries;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;

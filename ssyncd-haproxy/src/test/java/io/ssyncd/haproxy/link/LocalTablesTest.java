@@ -17,7 +17,7 @@ import io.ssyncd.haproxy.peers.TestEntries;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.node.Endpoint;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.testkit.HaproxyProcess;

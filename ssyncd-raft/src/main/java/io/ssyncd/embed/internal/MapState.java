@@ -2,7 +2,7 @@ package io.ssyncd.embed.internal;
 
 import io.ssyncd.embed.internal.TransactionCommand.KeyState;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;

@@ -1,12 +1,12 @@
 package io.ssyncd.embed.internal;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.DeadlineTimer;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;

@@ -1,7 +1,7 @@
 package io.ssyncd.embed.internal;
 
 import io.ssyncd.log.io.Checksums;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 import java.util.Comparator;

@@ -1,10 +1,10 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.internal.LogMember;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;

@@ -1,16 +1,14 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogListener;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.atomix.base.AtomixTuning;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
@@ -34,6 +32,9 @@ import io.ssyncd.log.atomix.server.LogListenerNotifier;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.InitialState;
+import io.ssyncd.log.internal.LogMember;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;

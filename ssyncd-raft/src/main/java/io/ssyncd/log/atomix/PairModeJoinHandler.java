@@ -4,6 +4,8 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.net.JoinService;
+import io.ssyncd.log.atomix.pair.Introduced;
+import io.ssyncd.log.atomix.pair.Introduction;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.io.UncheckedIOException;

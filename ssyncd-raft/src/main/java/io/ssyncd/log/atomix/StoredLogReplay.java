@@ -1,12 +1,12 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.log.LogCursor;
-import io.ssyncd.log.LogSlice;
-import io.ssyncd.log.LoggedEntry;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.statemachine.SnapshotFrame;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.storage.SnapshotFile;
+import io.ssyncd.log.internal.LogCursor;
+import io.ssyncd.log.internal.LogSlice;
+import io.ssyncd.log.internal.LoggedEntry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

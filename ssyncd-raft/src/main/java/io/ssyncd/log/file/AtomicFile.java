@@ -1,6 +1,5 @@
 package io.ssyncd.log.file;
 
-import io.ssyncd.log.OwnFiles;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;

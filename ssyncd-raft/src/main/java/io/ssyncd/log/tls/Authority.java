@@ -1,5 +1,7 @@
 package io.ssyncd.log.tls;
 
+import io.ssyncd.log.tls.internal.MemberName;
+import io.ssyncd.log.tls.internal.Pem;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;

@@ -73,7 +73,7 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
    * Reads a file of at most {@link #MAX_BYTES}. A UTF-16 file, as saved on Windows, is converted to
    * ASCII.
    */
-  static byte[] read(Path file) throws IOException {
+  public static byte[] read(Path file) throws IOException {
     if (Files.isDirectory(file)) {
       throw new IOException("the path is a directory, not a file");
     }

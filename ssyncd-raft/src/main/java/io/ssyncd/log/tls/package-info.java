@@ -1,7 +1,6 @@
 /**
- * Loads, validates and issues member certificates, using only the JDK. Start with {@link
- * io.ssyncd.log.tls.Credentials}. The package includes a small CA for clusters that have none, but
- * no network code.
+ * Names and issues member certificates, using only the JDK. {@link Authority} is a small CA for
+ * clusters that have none.
  *
  * <p>A certificate identifies its member by a subject alternative name. The common name is not
  * used, because it is too short to include the cluster name and any CA would sign a plain member

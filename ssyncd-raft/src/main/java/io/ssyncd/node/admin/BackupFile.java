@@ -1,12 +1,12 @@
 package io.ssyncd.node.admin;
 
-import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.internal.InitialState;
 import io.ssyncd.log.io.Checksums;
-import io.ssyncd.table.SavedTable;
-import io.ssyncd.table.SavedTableReader;
-import io.ssyncd.table.StateBackup;
+import io.ssyncd.table.state.SavedTable;
+import io.ssyncd.table.state.SavedTableReader;
+import io.ssyncd.table.state.StateBackup;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;

@@ -1,11 +1,11 @@
 package io.ssyncd.node.admin;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.MalformedEntryException;
-import io.ssyncd.log.RecordCodec;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.entry.MalformedEntryException;
+import io.ssyncd.log.entry.RecordCodec;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.feed.LocalFeedRegistry;

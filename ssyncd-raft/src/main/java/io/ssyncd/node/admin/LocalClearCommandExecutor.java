@@ -1,8 +1,8 @@
 package io.ssyncd.node.admin;
 
-import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.LocalReplica;
@@ -17,8 +17,8 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
-import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.TableListener;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;

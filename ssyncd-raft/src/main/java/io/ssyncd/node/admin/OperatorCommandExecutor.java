@@ -1,15 +1,15 @@
 package io.ssyncd.node.admin;
 
 import io.ssyncd.log.Committed;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.runtime.MemberRuntime;
-import io.ssyncd.table.ClearOrPurgeWatermark;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.ClearOrPurgeWatermark;
 import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;

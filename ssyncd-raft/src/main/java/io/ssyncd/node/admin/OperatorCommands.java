@@ -1,12 +1,12 @@
 package io.ssyncd.node.admin;
 
-import io.ssyncd.log.Entry.Operation;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.entry.Entry.Operation;
 import io.ssyncd.node.Endpoint;
-import io.ssyncd.node.PurgeReport;
-import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.diff.TableDiff;
 import io.ssyncd.node.history.LogHistory;
+import io.ssyncd.node.internal.PurgeReport;
+import io.ssyncd.node.internal.RecordImport;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;

@@ -1,11 +1,11 @@
 package io.ssyncd.node.base;
 
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.log.io.DiskErrors;
-import io.ssyncd.node.Identity;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.internal.Identity;
 import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
 import java.nio.ByteBuffer;

@@ -4,7 +4,7 @@ import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 
 /** The settings, threads and storage that all parts of one member share. */
 public record MemberContext(

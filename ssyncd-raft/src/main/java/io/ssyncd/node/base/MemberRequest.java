@@ -1,6 +1,6 @@
 package io.ssyncd.node.base;
 
-import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.entry.EntryCodec;
 
 /**
  * The requests that members send each other outside the Raft log, with {@link

@@ -1,6 +1,6 @@
 package io.ssyncd.node.clock;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;

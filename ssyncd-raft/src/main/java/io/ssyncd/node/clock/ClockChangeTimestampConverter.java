@@ -1,8 +1,8 @@
 package io.ssyncd.node.clock;
 
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.base.LeaderTerm;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;

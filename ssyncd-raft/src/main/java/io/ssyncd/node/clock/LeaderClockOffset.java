@@ -1,12 +1,12 @@
 package io.ssyncd.node.clock;
 
-import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.GracePeriod;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.session.Kind;

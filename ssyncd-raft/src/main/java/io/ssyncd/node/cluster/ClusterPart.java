@@ -17,7 +17,7 @@ import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.node.vip.LocalVipMonitor;
 import io.ssyncd.node.vip.TrackFileUpdater;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

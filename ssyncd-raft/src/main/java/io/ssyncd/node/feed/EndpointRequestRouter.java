@@ -1,8 +1,8 @@
 package io.ssyncd.node.feed;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;

@@ -1,6 +1,6 @@
 package io.ssyncd.node.feed;
 
-import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;

@@ -1,12 +1,12 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.collect.Lists;
-import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
 import io.ssyncd.node.ingest.IngestBatcher;
 import io.ssyncd.node.ingest.QueuedRecordImport;
 import io.ssyncd.node.ingest.RecordLimiter;
+import io.ssyncd.node.internal.RecordImport;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Feed;

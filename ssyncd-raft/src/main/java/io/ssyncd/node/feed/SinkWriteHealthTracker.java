@@ -1,7 +1,7 @@
 package io.ssyncd.node.feed;
 
-import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;

@@ -1,6 +1,6 @@
 package io.ssyncd.node.feed;
 
-import io.ssyncd.log.OwnFiles;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package io.ssyncd.node.feed;
 
 import io.ssyncd.log.concurrent.Backoff;
-import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.internal.FollowedSinks;
 import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Feed;

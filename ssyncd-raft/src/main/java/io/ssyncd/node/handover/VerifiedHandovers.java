@@ -1,7 +1,7 @@
 package io.ssyncd.node.handover;
 
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.node.LeadershipTransferDecision;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
 import java.io.IOException;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;

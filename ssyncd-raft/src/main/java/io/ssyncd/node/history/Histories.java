@@ -1,14 +1,14 @@
 package io.ssyncd.node.history;
 
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.LogCursor;
-import io.ssyncd.log.LogSlice;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.LoggedEntry;
-import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.session.Interner;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.entry.MalformedEntryException;
+import io.ssyncd.log.internal.LogCursor;
+import io.ssyncd.log.internal.LogSlice;
+import io.ssyncd.log.internal.LoggedEntry;
 import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.internal.Interner;
 import java.util.Collection;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Semaphore;

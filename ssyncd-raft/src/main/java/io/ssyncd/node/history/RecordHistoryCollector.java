@@ -1,6 +1,6 @@
 package io.ssyncd.node.history;
 
-import io.ssyncd.log.Entry;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;

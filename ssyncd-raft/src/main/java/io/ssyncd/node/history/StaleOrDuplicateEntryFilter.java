@@ -1,6 +1,6 @@
 package io.ssyncd.node.history;
 
-import io.ssyncd.log.Entry;
+import io.ssyncd.log.entry.Entry;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.UUID;
@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Determines from the Raft log alone which entries took effect. It skips duplicate entries and
- * batches from deposed leaders by the same rules as {@link io.ssyncd.table.SessionTable}.
+ * batches from deposed leaders by the same rules as {@link io.ssyncd.table.state.SessionTable}.
  *
  * <p>Each batch names its epoch, which is the log index of the entry with which its leader took
  * over. That entry may have been compacted away. The first batch in the log is then assumed to be

@@ -1,10 +1,10 @@
 package io.ssyncd.node.ingest;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.RecordCodec;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.FairQueue;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;

@@ -1,13 +1,13 @@
 package io.ssyncd.node.ingest;
 
-import io.ssyncd.log.BatchBuilder;
 import io.ssyncd.log.Committed;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;

@@ -1,16 +1,16 @@
 package io.ssyncd.node.ingest;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.TableListener;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;

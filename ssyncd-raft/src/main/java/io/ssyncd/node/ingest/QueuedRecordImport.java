@@ -1,6 +1,6 @@
 package io.ssyncd.node.ingest;
 
-import io.ssyncd.node.RecordImport;
+import io.ssyncd.node.internal.RecordImport;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.table.TableView;

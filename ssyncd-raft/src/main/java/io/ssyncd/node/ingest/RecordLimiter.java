@@ -1,15 +1,15 @@
 package io.ssyncd.node.ingest;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Function;

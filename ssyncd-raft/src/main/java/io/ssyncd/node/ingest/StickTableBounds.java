@@ -1,7 +1,7 @@
 package io.ssyncd.node.ingest;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;

@@ -1,12 +1,12 @@
 package io.ssyncd.node.leader;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.GracePeriod;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;

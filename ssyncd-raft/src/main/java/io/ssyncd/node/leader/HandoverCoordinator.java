@@ -4,12 +4,12 @@ import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
 import io.ssyncd.node.handover.VerifiedHandovers;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.probe.ProbeRunner;
 import io.ssyncd.node.runtime.MemberRuntime;

@@ -2,12 +2,12 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.concurrent.GracePeriod;
-import io.ssyncd.node.LeadershipTransferDecision;
-import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.handover.HandoverReport;
 import io.ssyncd.node.handover.HandoverReport.Outcome;
 import io.ssyncd.node.handover.HandoverReport.Standby;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
+import io.ssyncd.node.internal.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.leader.HandoverTrials.Observation;
 import io.ssyncd.node.leader.HandoverTrials.Step;
 import io.ssyncd.node.policy.Facts;

@@ -1,7 +1,7 @@
 package io.ssyncd.node.leader;
 
-import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.handover.VerifiedHandovers;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
 import io.ssyncd.node.policy.Decision;
 import io.ssyncd.node.policy.Facts;
 import java.util.concurrent.CompletableFuture;

@@ -1,10 +1,9 @@
 package io.ssyncd.node.leader;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
-import io.ssyncd.node.LeadershipTransferDecision;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
@@ -15,6 +14,7 @@ import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.handover.VerifiedHandovers;
 import io.ssyncd.node.health.Health;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.policy.Decision;

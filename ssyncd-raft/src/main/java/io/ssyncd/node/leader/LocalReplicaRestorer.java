@@ -2,12 +2,12 @@ package io.ssyncd.node.leader;
 
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.WriteReport;
-import io.ssyncd.node.WriteRequest;
 import io.ssyncd.node.admin.WriteCommandExecutor;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
+import io.ssyncd.node.internal.WriteReport;
+import io.ssyncd.node.internal.WriteRequest;
 import io.ssyncd.node.policy.PolicySettings;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;

@@ -1,10 +1,10 @@
 package io.ssyncd.node.leader;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.node.LeadershipTransferDecision;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
 import io.ssyncd.node.policy.Facts;
 import io.ssyncd.node.policy.PlannedHandoverCheck;
 import io.ssyncd.node.policy.PolicySettings;

@@ -23,7 +23,7 @@ import io.ssyncd.node.status.Reporting;
 import io.ssyncd.node.status.ReportingPart;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Feed;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.EnumMap;

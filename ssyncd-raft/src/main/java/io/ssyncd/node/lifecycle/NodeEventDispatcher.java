@@ -1,16 +1,16 @@
 package io.ssyncd.node.lifecycle;
 
-import io.ssyncd.log.Entry;
 import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.DeadlineTimer;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
-import io.ssyncd.table.TableListener;
+import io.ssyncd.table.state.TableListener;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -1,12 +1,12 @@
 package io.ssyncd.node.members;
 
-import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.LastResult;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;

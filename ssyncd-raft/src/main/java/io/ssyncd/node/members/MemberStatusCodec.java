@@ -12,7 +12,7 @@ import io.ssyncd.node.vip.VrrpReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.MarkedScopes;
+import io.ssyncd.table.state.MarkedScopes;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

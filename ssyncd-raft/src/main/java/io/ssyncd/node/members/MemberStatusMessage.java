@@ -6,7 +6,7 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.vip.KeepalivedReport;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.MarkedScopes;
+import io.ssyncd.table.state.MarkedScopes;
 import java.util.Collections;
 import java.util.Set;
 import java.util.SortedMap;

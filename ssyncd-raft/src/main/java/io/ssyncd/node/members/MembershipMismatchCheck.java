@@ -2,8 +2,8 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.collect.LastResult;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import java.util.ArrayList;

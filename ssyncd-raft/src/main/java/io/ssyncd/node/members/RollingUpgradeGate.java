@@ -1,11 +1,11 @@
 package io.ssyncd.node.members;
 
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;

@@ -1,6 +1,6 @@
 package io.ssyncd.node.merge;
 
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package io.ssyncd.node.merge;
 
-import io.ssyncd.log.Entry;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;

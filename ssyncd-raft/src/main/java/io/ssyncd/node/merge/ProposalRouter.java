@@ -1,9 +1,9 @@
 package io.ssyncd.node.merge;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.LogMember;
-import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.MalformedEntryException;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.clock.ClockAdjustedTableView;
@@ -17,8 +17,8 @@ import io.ssyncd.node.peer.ProposingEndpoint;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.SessionTable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;

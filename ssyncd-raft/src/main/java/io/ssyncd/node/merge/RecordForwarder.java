@@ -1,9 +1,9 @@
 package io.ssyncd.node.merge;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.feed.LocalChangeForwardingSwitch;

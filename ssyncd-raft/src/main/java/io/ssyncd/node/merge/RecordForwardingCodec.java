@@ -1,9 +1,9 @@
 package io.ssyncd.node.merge;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;

@@ -1,11 +1,11 @@
 package io.ssyncd.node.merge;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.GracePeriod;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.ReplicaFreshness;
@@ -21,8 +21,8 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.TableListener;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;

@@ -1,9 +1,9 @@
 package io.ssyncd.node.policy;
 
-import io.ssyncd.node.LeadershipTransferDecision;
-import io.ssyncd.node.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
+import io.ssyncd.node.internal.LeadershipTransferDecision.Verdict;
 import io.ssyncd.node.readiness.MemberReadinessRanking;
 import java.util.Map;
 import java.util.TreeMap;

@@ -1,7 +1,7 @@
 package io.ssyncd.node.probe;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.base.MemberRequest;

@@ -2,8 +2,8 @@ package io.ssyncd.node.probe;
 
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.NodeConfig.Probes;

@@ -1,10 +1,10 @@
 package io.ssyncd.node.replication;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.concurrent.Backoff;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.base.LeaderTerm;
@@ -24,7 +24,7 @@ import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.ingest.RecordLimiter;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.OptionalLong;

@@ -1,12 +1,12 @@
 package io.ssyncd.node.replication;
 
-import io.ssyncd.node.FollowedSinks;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.clock.LeaderClockOffset;
 import io.ssyncd.node.feed.LeaderFeeds;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.RecordLimiter;
+import io.ssyncd.node.internal.FollowedSinks;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;

@@ -1,7 +1,7 @@
 package io.ssyncd.node.runtime;
 
-import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.log.concurrent.DeadlineTimer;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;

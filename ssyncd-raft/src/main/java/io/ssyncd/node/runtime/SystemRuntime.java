@@ -1,7 +1,7 @@
 package io.ssyncd.node.runtime;
 
 import io.ssyncd.log.concurrent.Threads;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import java.io.FileInputStream;
 import java.io.IOException;
 import java.io.InputStream;

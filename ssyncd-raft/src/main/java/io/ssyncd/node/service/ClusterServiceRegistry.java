@@ -1,11 +1,11 @@
 package io.ssyncd.node.service;
 
 import io.ssyncd.log.Committed;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Readiness;

@@ -1,8 +1,8 @@
 package io.ssyncd.node.status;
 
 import io.ssyncd.log.LogStatus;
-import io.ssyncd.node.LeaderChange;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.internal.LeaderChange;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.ArrayDeque;

@@ -1,9 +1,9 @@
 package io.ssyncd.node.status;
 
-import io.ssyncd.node.LeaderChange;
-import io.ssyncd.node.NodeChange;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.internal.LeaderChange;
+import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.StatusPart;
 import java.util.List;
 
 /** Reports this member's state to operators. */

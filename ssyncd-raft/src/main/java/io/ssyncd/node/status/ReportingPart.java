@@ -1,20 +1,20 @@
 package io.ssyncd.node.status;
 
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.collect.LastResult;
 import io.ssyncd.log.concurrent.GracePeriod;
-import io.ssyncd.node.LeaderChange;
-import io.ssyncd.node.NodeChange;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.admin.OperatorCommands;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.health.Health;
+import io.ssyncd.node.internal.LeaderChange;
+import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.StatusPart;
 import io.ssyncd.node.leader.Leadership;
 import io.ssyncd.node.members.MembershipMismatchCheck;
 import io.ssyncd.node.members.WarningRegistry;

@@ -1,7 +1,7 @@
 package io.ssyncd.node.vip;
 
 import io.ssyncd.log.file.AtomicFile;
-import io.ssyncd.node.Strangers;
+import io.ssyncd.node.internal.Strangers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileAlreadyExistsException;

@@ -1,7 +1,7 @@
 package io.ssyncd.node.vip;
 
-import io.ssyncd.node.Strangers;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.internal.Strangers;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;

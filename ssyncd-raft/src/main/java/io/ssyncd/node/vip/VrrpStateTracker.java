@@ -1,8 +1,8 @@
 package io.ssyncd.node.vip;
 
-import io.ssyncd.log.MinuteRation;
-import io.ssyncd.log.RepeatedFailure;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.concurrent.MinuteRation;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.HashMap;

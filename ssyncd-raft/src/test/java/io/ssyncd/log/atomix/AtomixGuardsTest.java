@@ -25,6 +25,7 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.atomix.base.AtomixTuning;
 import io.ssyncd.log.atomix.codec.WireFormat;
 import io.ssyncd.log.atomix.guard.RaftStallWatchdog;
 import io.ssyncd.log.atomix.net.Transport;

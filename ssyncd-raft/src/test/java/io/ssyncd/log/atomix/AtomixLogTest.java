@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.ReplicatedLogContract;
+import io.ssyncd.log.atomix.base.AtomixTuning;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.parallel.Execution;

@@ -5,8 +5,8 @@ import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.RecordingListener;
+import io.ssyncd.log.internal.LogMember;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Comparator;

@@ -1,10 +1,10 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.MalformedEntryException;
 import io.ssyncd.log.Outcome;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.entry.MalformedEntryException;
+import io.ssyncd.table.state.SessionTable;
 import java.util.Arrays;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException
 import io.atomix.protocols.raft.cluster.RaftMember;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
+import io.ssyncd.log.atomix.pair.Introduced;
+import io.ssyncd.log.atomix.pair.Introduction;
 import io.ssyncd.log.atomix.peers.PeerProbeMessage;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.MemberList;

@@ -1,10 +1,10 @@
 package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.Committed;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.atomix.FaultyCluster.RunningMember;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.RandomRecords;

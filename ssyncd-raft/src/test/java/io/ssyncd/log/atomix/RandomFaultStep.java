@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix;
 
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RandomRecords;
 import java.util.ArrayList;

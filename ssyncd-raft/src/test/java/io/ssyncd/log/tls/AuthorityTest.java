@@ -3,6 +3,8 @@ package io.ssyncd.log.tls;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
+import io.ssyncd.log.tls.internal.Credentials;
+import io.ssyncd.log.tls.internal.MemberName;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;

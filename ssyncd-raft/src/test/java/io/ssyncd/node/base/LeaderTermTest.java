@@ -58,7 +58,7 @@ class LeaderTermTest {
     try (LoopbackCluster cluster = new LoopbackCluster(directory, "a", "b");
         NodeLoop loop = time.runtime().newLoop("node")) {
       var log = cluster.log(time.runtime(), "a");
-      log.start(new io.ssyncd.table.SessionTable(), new NoOpLogListener());
+      log.start(new io.ssyncd.table.state.SessionTable(), new NoOpLogListener());
       cluster.elect("a");
       // With a lease duration of zero, every tick is late and makes the lease keeper suspect a
       // process pause.
@@ -81,7 +81,7 @@ class LeaderTermTest {
         assertThat(leaderTerm.holds()).isFalse();
       }
       var other = cluster.log(time.runtime(), "b");
-      other.start(new io.ssyncd.table.SessionTable(), new NoOpLogListener());
+      other.start(new io.ssyncd.table.state.SessionTable(), new NoOpLogListener());
       time.awaitThat(
           () -> {
             longLeaseKeeper.tick(LEADING, leaderTerm);

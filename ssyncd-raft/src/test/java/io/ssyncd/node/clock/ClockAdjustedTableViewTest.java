@@ -2,7 +2,7 @@ package io.ssyncd.node.clock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;

@@ -2,12 +2,12 @@ package io.ssyncd.node.clock;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.StatusMessages;

@@ -11,7 +11,7 @@ import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.VirtualTime;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

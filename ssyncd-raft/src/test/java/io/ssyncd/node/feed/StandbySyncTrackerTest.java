@@ -11,7 +11,7 @@ import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

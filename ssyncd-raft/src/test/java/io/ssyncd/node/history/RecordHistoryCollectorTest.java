@@ -2,7 +2,7 @@ package io.ssyncd.node.history;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.history.RecordChange.What;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;

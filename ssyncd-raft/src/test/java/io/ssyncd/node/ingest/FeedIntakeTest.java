@@ -4,7 +4,7 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.BatchBuilder;
+import io.ssyncd.log.entry.BatchBuilder;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.peer.TableCapacity;
@@ -14,7 +14,7 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 

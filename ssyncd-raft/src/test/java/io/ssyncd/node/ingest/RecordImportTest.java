@@ -6,8 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeConfig;
-import io.ssyncd.node.RecordImport;
 import io.ssyncd.node.TestCluster;
+import io.ssyncd.node.internal.RecordImport;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.session.Mutation;
 import java.nio.file.Path;

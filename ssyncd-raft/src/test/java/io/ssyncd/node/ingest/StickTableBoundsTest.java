@@ -2,10 +2,10 @@ package io.ssyncd.node.ingest;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -17,7 +17,7 @@ import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

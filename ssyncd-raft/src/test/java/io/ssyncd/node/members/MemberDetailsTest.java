@@ -2,9 +2,9 @@ package io.ssyncd.node.members;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.ClockOffset;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus.MemberDetails;

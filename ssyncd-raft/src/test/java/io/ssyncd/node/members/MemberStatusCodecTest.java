@@ -10,7 +10,7 @@ import io.ssyncd.node.Readiness;
 import io.ssyncd.node.service.ClusterServiceRegistry;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.MarkedScopes;
+import io.ssyncd.table.state.MarkedScopes;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.Set;

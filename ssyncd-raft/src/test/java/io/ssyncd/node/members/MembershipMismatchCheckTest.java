@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.Warning;
 import java.nio.file.Path;
 import java.time.Duration;

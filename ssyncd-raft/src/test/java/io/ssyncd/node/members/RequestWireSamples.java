@@ -2,8 +2,8 @@ package io.ssyncd.node.members;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.ScriptedEndpoint;

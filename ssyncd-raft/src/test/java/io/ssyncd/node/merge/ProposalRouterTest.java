@@ -2,7 +2,7 @@ package io.ssyncd.node.merge;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;

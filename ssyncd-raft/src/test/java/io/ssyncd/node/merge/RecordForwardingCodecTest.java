@@ -4,8 +4,8 @@ import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.ssyncd.log.BatchBuilder;
-import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.entry.BatchBuilder;
+import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;

@@ -2,8 +2,8 @@ package io.ssyncd.node.policy;
 
 import static io.ssyncd.node.policy.SimulatedMember.NEVER;
 
-import io.ssyncd.node.LeadershipTransferDecision;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.internal.LeadershipTransferDecision;
 import io.ssyncd.node.policy.LeadershipPolicy.Rule;
 import java.util.Arrays;
 import java.util.List;

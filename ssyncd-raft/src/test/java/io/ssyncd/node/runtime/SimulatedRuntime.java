@@ -1,6 +1,6 @@
 package io.ssyncd.node.runtime;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;

@@ -1,7 +1,7 @@
 package io.ssyncd.node.simulation;
 
-import io.ssyncd.log.EntryCodec;
 import io.ssyncd.log.Role;
+import io.ssyncd.log.entry.EntryCodec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,11 +1,8 @@
 package io.ssyncd.node.simulation;
 
-import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.LogCursor;
 import io.ssyncd.log.LogListener;
-import io.ssyncd.log.LogMember;
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.Outcome;
@@ -13,6 +10,9 @@ import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
 import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.internal.ClockOffset;
+import io.ssyncd.log.internal.LogCursor;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import java.io.ByteArrayInputStream;

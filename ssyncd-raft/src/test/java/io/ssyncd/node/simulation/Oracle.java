@@ -1,8 +1,8 @@
 package io.ssyncd.node.simulation;
 
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
-import io.ssyncd.log.MalformedEntryException;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
@@ -10,7 +10,7 @@ import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;

@@ -2,7 +2,7 @@ package io.ssyncd.node.simulation;
 
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.runtime.Simulator;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

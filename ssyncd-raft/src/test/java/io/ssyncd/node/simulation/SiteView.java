@@ -1,9 +1,9 @@
 package io.ssyncd.node.simulation;
 
-import io.ssyncd.node.PurgeReport;
+import io.ssyncd.node.internal.PurgeReport;
 import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.session.SessionKey;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Consumer;

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.LogStatus;
 import io.ssyncd.log.Role;
-import io.ssyncd.node.LeaderChange;
 import io.ssyncd.node.NodeState;
+import io.ssyncd.node.internal.LeaderChange;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;

@@ -1,12 +1,12 @@
 package io.ssyncd.sink.pair;
 
-import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.LegacyPairWarning;
-import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.TableListener;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,7 +1,7 @@
 package io.ssyncd.sink.pair;
 
-import io.ssyncd.log.Entry;
 import io.ssyncd.log.Outcome;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -9,8 +9,8 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pair.PairDecoder;
 import io.ssyncd.source.pair.PairFrame;
-import io.ssyncd.table.TableListener;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.TableListener;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

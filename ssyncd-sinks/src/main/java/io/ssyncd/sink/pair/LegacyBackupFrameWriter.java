@@ -1,6 +1,6 @@
 package io.ssyncd.sink.pair;
 
-import io.ssyncd.log.Entry;
+import io.ssyncd.log.entry.Entry;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;

@@ -1,6 +1,6 @@
 package io.ssyncd.sink.pound;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.SessionRecord;

@@ -3,7 +3,7 @@ package io.ssyncd.sink.pair;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.HostRecords;
-import io.ssyncd.table.SessionTable;
+import io.ssyncd.table.state.SessionTable;
 import io.ssyncd.testkit.ProtocolCaptures;
 import java.io.IOException;
 import java.io.InputStream;

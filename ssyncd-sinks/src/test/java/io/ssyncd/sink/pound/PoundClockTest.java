@@ -2,9 +2,9 @@ package io.ssyncd.sink.pound;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.StandbyIntake;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;

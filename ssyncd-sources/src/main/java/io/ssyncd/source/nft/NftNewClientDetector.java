@@ -1,6 +1,6 @@
 package io.ssyncd.source.nft;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.source.polled.ProcessorTime;
 import java.io.Closeable;

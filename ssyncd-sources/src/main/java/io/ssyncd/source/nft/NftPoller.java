@@ -1,8 +1,8 @@
 package io.ssyncd.source.nft;
 
 import io.ssyncd.log.concurrent.Pacer;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;

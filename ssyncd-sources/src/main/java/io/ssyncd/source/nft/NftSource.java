@@ -2,10 +2,10 @@ package io.ssyncd.source.nft;
 
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.Figure;
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.SessionSource;
 import io.ssyncd.node.StandbyIntake;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;

@@ -1,8 +1,8 @@
 package io.ssyncd.source.pair;
 
 import io.ssyncd.log.concurrent.Backoff;
-import io.ssyncd.node.HostClock;
-import io.ssyncd.node.RecordImport;
+import io.ssyncd.node.internal.HostClock;
+import io.ssyncd.node.internal.RecordImport;
 import io.ssyncd.source.pound.MalformedFrameException;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,7 +1,7 @@
 package io.ssyncd.source.pair;
 
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Intake;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;

@@ -1,8 +1,8 @@
 package io.ssyncd.source.pound;
 
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.warning.PoundWarning;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;

@@ -1,6 +1,6 @@
 package io.ssyncd.source.pound;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import java.util.Set;

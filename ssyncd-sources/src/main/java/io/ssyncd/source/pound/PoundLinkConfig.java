@@ -1,7 +1,7 @@
 package io.ssyncd.source.pound;
 
 import io.ssyncd.log.concurrent.Backoff;
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Scope;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,6 +1,6 @@
 package io.ssyncd.source.program;
 
-import io.ssyncd.node.Strangers;
+import io.ssyncd.node.internal.Strangers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;

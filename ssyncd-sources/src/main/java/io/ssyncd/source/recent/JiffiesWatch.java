@@ -1,6 +1,6 @@
 package io.ssyncd.source.recent;
 
-import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.util.concurrent.CountDownLatch;

@@ -1,6 +1,6 @@
 package io.ssyncd.source.recent;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Scope;
 import java.io.IOException;
 import java.nio.file.Files;

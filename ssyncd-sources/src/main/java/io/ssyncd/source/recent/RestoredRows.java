@@ -1,7 +1,7 @@
 package io.ssyncd.source.recent;
 
-import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package io.ssyncd.source.start;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;

@@ -2,7 +2,7 @@ package io.ssyncd.source.nft;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.node.HostClock;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;

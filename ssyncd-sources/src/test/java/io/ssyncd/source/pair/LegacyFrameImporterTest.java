@@ -2,8 +2,8 @@ package io.ssyncd.source.pair;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.node.HostClock;
 import io.ssyncd.node.HostRecords;
+import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;

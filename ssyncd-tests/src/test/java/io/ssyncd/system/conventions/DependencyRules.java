@@ -51,6 +51,10 @@ import java.util.stream.Stream;
  */
 final class DependencyRules {
   private static final String PROJECT_PACKAGES = "io.ssyncd..";
+
+  /** An API package and its subpackage of this name form one layer, and may use each other. */
+  private static final String INTERNAL = ".internal";
+
   private static final String SESSION = "io.ssyncd.session..";
   private static final String TABLE = "io.ssyncd.table..";
   private static final String LOG = "io.ssyncd.log..";
@@ -80,8 +84,10 @@ final class DependencyRules {
   private static final List<String> NODE_LAYERS =
       List.of(
           "io.ssyncd.node",
+          "io.ssyncd.node.internal",
           "io.ssyncd.node.runtime",
           "io.ssyncd.node.diff",
+          "io.ssyncd.node.diff.internal",
           "io.ssyncd.node.history",
           "io.ssyncd.node.warning",
           "io.ssyncd.node.peer",
@@ -110,7 +116,7 @@ final class DependencyRules {
    * The number of leading packages in {@link #NODE_LAYERS} that code outside the node packages may
    * use.
    */
-  private static final int PUBLIC_LAYER_COUNT = 8;
+  private static final int PUBLIC_LAYER_COUNT = 10;
 
   /** The packages of shared directories, lowest layer first. */
   private static final List<String> DIRECTORY_LAYERS =
@@ -399,7 +405,8 @@ final class DependencyRules {
   /**
    * The {@link SyncNode} facade is exempt from the cycle check, because the public API fixes it in
    * the same package as the types that its components use. {@link #componentsDoNotKnowTheirFacade}
-   * forbids the components to depend on the facade.
+   * forbids the components to depend on the facade. Three API packages are exempt where their
+   * hidden members use their own {@link #INTERNAL} package.
    */
   @ArchTest
   static final ArchRule packagesFormNoCycles =
@@ -407,6 +414,12 @@ final class DependencyRules {
           .matching("io.ssyncd.(**)")
           .should()
           .beFreeOfCycles()
+          .ignoreDependency(
+              resideInAPackage("io.ssyncd.log"), resideInAPackage("io.ssyncd.log.internal"))
+          .ignoreDependency(
+              resideInAPackage("io.ssyncd.log.tls"), resideInAPackage("io.ssyncd.log.tls.internal"))
+          .ignoreDependency(
+              resideInAPackage("io.ssyncd.node"), resideInAPackage("io.ssyncd.node.internal"))
           .ignoreDependency(belongToAnyOf(SyncNode.class), alwaysTrue());
 
   /** Also reads the sources, because an import for a Javadoc link leaves no trace in a class. */
@@ -441,7 +454,8 @@ final class DependencyRules {
 
   private static void checkLayers(List<String> layers, String within, JavaClasses classes) {
     for (int i = 0; i < layers.size(); i++) {
-      String[] before = layers.subList(0, i + 1).toArray(String[]::new);
+      String[] before =
+          concat(layers.subList(0, i + 1).toArray(String[]::new), layers.get(i) + INTERNAL);
       classes()
           .that(resideInAPackage(layers.get(i)).and(not(belongToAnyOf(SyncNode.class))))
           .should()

@@ -1,7 +1,7 @@
 package io.ssyncd.daemon.control.api;
 
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;

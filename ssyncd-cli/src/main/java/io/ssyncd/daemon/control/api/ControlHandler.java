@@ -2,7 +2,7 @@ package io.ssyncd.daemon.control.api;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import java.io.IOException;
 
 /**

@@ -3,7 +3,7 @@ package io.ssyncd.daemon.control.api;
 import io.prometheus.metrics.model.registry.MultiCollector;
 import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.node.NodeStatus;
-import io.ssyncd.node.StatusPart;
+import io.ssyncd.node.internal.StatusPart;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;

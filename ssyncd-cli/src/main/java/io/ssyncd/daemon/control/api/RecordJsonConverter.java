@@ -7,9 +7,9 @@ import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.Fields;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.session.KeyName;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.session.internal.KeyName;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -12,7 +12,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.MemberStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
 import java.time.Duration;

@@ -7,11 +7,11 @@ import io.ssyncd.daemon.control.api.ControlHandler;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.control.api.UntrustedText;
-import io.ssyncd.daemon.settings.HostPort;
+import io.ssyncd.daemon.settings.internal.HostPort;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import java.io.IOException;
 import java.util.Map;
 

@@ -6,7 +6,7 @@ import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import java.io.IOException;
 import java.time.Duration;
 

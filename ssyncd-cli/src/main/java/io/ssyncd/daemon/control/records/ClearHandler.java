@@ -9,7 +9,7 @@ import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.io.IOException;

@@ -11,7 +11,7 @@ import io.ssyncd.haproxy.HaproxyEndpoints;
 import io.ssyncd.haproxy.StickTableNames;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.UnknownFarmException;
+import io.ssyncd.node.internal.UnknownFarmException;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;

@@ -5,7 +5,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
-import io.ssyncd.log.RecordCodec;
+import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.node.Fields;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;

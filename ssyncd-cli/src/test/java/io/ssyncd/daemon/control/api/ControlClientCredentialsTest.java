@@ -13,7 +13,7 @@ import io.ssyncd.daemon.control.TestFarm;
 import io.ssyncd.daemon.control.socket.ControlSockets;
 import io.ssyncd.daemon.legacy.LegacyCompatibilityServices;
 import io.ssyncd.daemon.settings.Settings;
-import io.ssyncd.daemon.settings.SettingsFile;
+import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.SessionKey;

@@ -10,7 +10,7 @@ import io.ssyncd.daemon.control.FakeLocalRecordView;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.session.KeyName;
+import io.ssyncd.session.internal.KeyName;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.ServerSocketChannel;

@@ -10,10 +10,10 @@ import io.ssyncd.daemon.control.api.SecretRedactor;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.session.KeyName;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.session.internal.KeyName;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 

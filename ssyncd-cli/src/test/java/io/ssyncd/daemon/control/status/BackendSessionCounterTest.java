@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.FakeLocalRecordView;
-import io.ssyncd.log.Entry;
-import io.ssyncd.log.EntryCodec;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
-import io.ssyncd.table.SessionTable;
 import io.ssyncd.table.TableView;
+import io.ssyncd.table.state.SessionTable;
 import java.lang.reflect.Proxy;
 import java.util.List;
 import java.util.UUID;

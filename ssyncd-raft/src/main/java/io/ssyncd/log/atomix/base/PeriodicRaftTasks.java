@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix.base;
 
-import io.ssyncd.log.RepeatedFailure;
+import io.ssyncd.log.concurrent.RepeatedFailure;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.LongAdder;

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.disk;
 
-import io.ssyncd.log.OwnFiles;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.Closeable;
 import java.io.EOFException;

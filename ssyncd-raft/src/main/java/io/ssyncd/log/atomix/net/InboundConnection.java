@@ -9,7 +9,7 @@ import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.concurrent.FailureCause;
-import io.ssyncd.log.tls.MemberName;
+import io.ssyncd.log.tls.internal.MemberName;
 import java.security.cert.CertificateException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;

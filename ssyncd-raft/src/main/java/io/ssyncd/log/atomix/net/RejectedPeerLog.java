@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.net;
 
 import io.netty.channel.Channel;
-import io.ssyncd.log.MinuteRation;
+import io.ssyncd.log.concurrent.MinuteRation;
 import java.util.OptionalLong;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

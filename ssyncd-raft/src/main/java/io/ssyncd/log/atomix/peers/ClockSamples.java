@@ -1,6 +1,6 @@
 package io.ssyncd.log.atomix.peers;
 
-import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.internal.ClockOffset;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.peers;
 
-import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.atomix.base.OneWayReachabilityTracker;
+import io.ssyncd.log.internal.ClockOffset;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

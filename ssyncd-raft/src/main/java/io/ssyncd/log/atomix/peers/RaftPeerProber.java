@@ -1,10 +1,10 @@
 package io.ssyncd.log.atomix.peers;
 
-import io.ssyncd.log.ClockOffset;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.concurrent.DeadlineTimer;
+import io.ssyncd.log.internal.ClockOffset;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;

@@ -2,13 +2,13 @@ package io.ssyncd.log.atomix.storage;
 
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.storage.log.entry.InitializeEntry;
-import io.ssyncd.log.InitialState;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.roster.IdentityStore;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
+import io.ssyncd.log.internal.InitialState;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -10,7 +10,7 @@ import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.atomix.AtomixLogTest;
-import io.ssyncd.log.atomix.AtomixTuning;
+import io.ssyncd.log.atomix.base.AtomixTuning;
 import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import io.ssyncd.log.atomix.storage.SegmentedRaftLog;

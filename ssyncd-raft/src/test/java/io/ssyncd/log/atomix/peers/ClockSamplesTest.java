@@ -2,7 +2,7 @@ package io.ssyncd.log.atomix.peers;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.ClockOffset;
+import io.ssyncd.log.internal.ClockOffset;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.SplittableRandom;

@@ -1,0 +1,136 @@
+package io.ssyncd.daemon.settings.internal;
+
+import com.typesafe.config.Config;
+import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigObject;
+import com.typesafe.config.ConfigUtil;
+import io.ssyncd.log.io.ErrorText;
+import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
+public final class ConfigFileParser {
+  /** The character that the decoder substitutes for bytes that are not valid UTF-8. */
+  private static final char REPLACEMENT_CHARACTER = '\ufffd';
+
+  private static final String NOT_UTF_8 =
+      " contains a character that is not valid UTF-8 (the file may be in Latin-1 or Windows-1252);"
+          + " save the file as UTF-8";
+
+  private ConfigFileParser() {}
+
+  /**
+   * Parses a file and its includes, within the limits of {@link ConfigLoader}.
+   *
+   * @throws SettingsException if the file cannot be read or parsed
+   */
+  public static Config parse(Path file) throws SettingsException {
+    try {
+      if (Files.isDirectory(file)) {
+        throw new SettingsException(List.of(file + ": is a directory, not a configuration file"));
+      }
+      return ConfigLoader.load(file);
+    } catch (InvalidPathException e) {
+      throw invalidPath(file, e);
+    } catch (NoSuchFileException e) {
+      throw new SettingsException(
+          List.of(
+              file + ": the file does not exist; use --config to specify the configuration file"));
+    } catch (AccessDeniedException e) {
+      throw new SettingsException(List.of(file + ": permission to read the file was denied"));
+    } catch (IOException e) {
+      throw new SettingsException(file + ": the file cannot be read: " + ErrorText.describe(e), e);
+    } catch (ConfigException e) {
+      throw toSettingsException(file, e);
+    }
+  }
+
+  static Config parse(String text, String origin) throws SettingsException {
+    try {
+      return ConfigLoader.load(text, Path.of(origin));
+    } catch (ConfigException e) {
+      throw toSettingsException(Path.of(origin), e);
+    }
+  }
+
+  /** Resolves HOCON substitutions, and rejects keys and values with unusable characters. */
+  public static Config resolveSubstitutions(Config unresolvedConfig, Path file)
+      throws SettingsException {
+    Config config;
+    SortedSet<String> encodingErrors = new TreeSet<>();
+    try {
+      config = unresolvedConfig.resolve();
+      findUnusableCharacters(config.root(), "", encodingErrors);
+    } catch (ConfigException e) {
+      throw toSettingsException(file, e);
+    } catch (StackOverflowError e) {
+      throw new SettingsException(
+          List.of(file + ": a chain of substitutions is too long; use the first value directly"));
+    }
+    if (!encodingErrors.isEmpty()) {
+      throw new SettingsException(List.copyOf(encodingErrors));
+    }
+    return config;
+  }
+
+  private static void findUnusableCharacters(
+      ConfigObject section, String prefix, Set<String> errors) {
+    section.forEach(
+        (name, value) -> {
+          String key = prefix + ConfigUtil.joinPath(name);
+          String text = value instanceof ConfigObject ? name : name + value.unwrapped();
+          String where = ConfigSection.formatOrigin(value.origin()) + ": " + key;
+          if (text.indexOf('\0') >= 0) {
+            // The kernel accepts no NUL in a path, a name or a program's argument.
+            errors.add(where + " contains a NUL character; remove it");
+          } else if (text.indexOf(REPLACEMENT_CHARACTER) >= 0) {
+            errors.add(where + NOT_UTF_8);
+          } else if (value instanceof ConfigObject subsection) {
+            findUnusableCharacters(subsection, key + ".", errors);
+          }
+        });
+  }
+
+  /** Reports a path that the system's locale cannot encode, or an unusable name of an include. */
+  static SettingsException invalidPath(Path file, InvalidPathException e) {
+    String path = ConfigUtil.quoteString(e.getInput());
+    return new SettingsException(file + ": " + path + " is not a valid path: " + e.getReason(), e);
+  }
+
+  private static SettingsException toSettingsException(Path file, ConfigException e) {
+    String where = e.origin() == null ? file.toString() : ConfigSection.formatOrigin(e.origin());
+    String what = String.valueOf(e.getMessage()).replaceFirst("^.*?: \\d+: ", "");
+    return new SettingsException(where + ": " + simplifyParserMessage(what), e);
+  }
+
+  /**
+   * Rewords the HOCON parser's misleading messages about punctuation, and removes Java exception
+   * names from the message.
+   */
+  private static String simplifyParserMessage(String message) {
+    if (message.indexOf('\0') >= 0) {
+      return "the line contains a NUL character; remove it";
+    }
+    if (message.contains("got ':'") || message.contains("token: ':'")) {
+      return "unexpected colon; put an address or any other value with a colon in straight double"
+          + " quotes (\"), not curly or single quotes";
+    }
+    if (message.contains("';'")) {
+      return "unexpected semicolon; separate settings with line breaks or commas, and start"
+          + " comments with #";
+    }
+    return message
+        .replace(
+            "expecting a close parentheses ')' here, not: end of file",
+            "the file ends before a closing } or )")
+        .replaceAll("java\\.[a-z.]+\\.\\w+Exception: ", "");
+  }
+}

@@ -1,0 +1,98 @@
+package io.ssyncd.daemon.settings.internal;
+
+import io.ssyncd.log.concurrent.Threads;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
+
+/**
+ * Resolves a member's host name on a separate thread, so that a slow resolver delays configuration
+ * checks by at most {@link #TIMEOUT}. Thread-safe.
+ */
+public final class HostNameResolver {
+  /**
+   * The maximum wait for a DNS lookup. The time is measured from the start of the lookup, so all
+   * callers that wait for one lookup share one deadline.
+   */
+  public static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+  /** Matches literal IPv4 and IPv6 addresses, which the JVM parses without a DNS query. */
+  private static final Pattern LITERAL =
+      Pattern.compile("((25[0-5]|2[0-4]\\d|1?\\d?\\d)(\\.|$)){4}(?<!\\.)|.*:.*");
+
+  /**
+   * The lookups in progress, by host name; at most one for each configured member. The JVM caches
+   * finished lookups.
+   */
+  private static final Map<String, HostNameResolver> RUNNING = new ConcurrentHashMap<>();
+
+  private final CompletableFuture<Optional<InetAddress>> resolvedAddress =
+      new CompletableFuture<>();
+  private final CompletableFuture<LookupResult> result =
+      resolvedAddress
+          .thenApply(LookupResult::ofCompletedLookup)
+          .completeOnTimeout(LookupResult.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
+
+  /**
+   * The outcome of a DNS lookup.
+   *
+   * @param address the address that the host name resolves to; empty if the name is unknown or the
+   *     lookup timed out
+   */
+  public record LookupResult(Optional<InetAddress> address, boolean timedOut) {
+    private static final LookupResult TIMED_OUT =
+        new LookupResult(Optional.empty(), /* timedOut= */ true);
+
+    private static LookupResult ofCompletedLookup(Optional<InetAddress> address) {
+      return new LookupResult(address, /* timedOut= */ false);
+    }
+
+    /** Returns whether the name is known to resolve to a loopback address. */
+    public boolean isLoopback() {
+      return address.filter(InetAddress::isLoopbackAddress).isPresent();
+    }
+  }
+
+  private HostNameResolver() {}
+
+  /** Starts to resolve a name or a literal address, or joins the lookup that is in progress. */
+  public static HostNameResolver start(String host) {
+    HostNameResolver fresh = new HostNameResolver();
+    if (LITERAL.matcher(host).matches()) {
+      fresh.resolve(host);
+      return fresh;
+    }
+    HostNameResolver running = RUNNING.putIfAbsent(host, fresh);
+    if (running != null) {
+      return running;
+    }
+    Threads.startDaemon("ssyncd-lookup", () -> fresh.resolve(host));
+    return fresh;
+  }
+
+  private void resolve(String host) {
+    try {
+      resolvedAddress.complete(Optional.of(InetAddress.getByName(host)));
+    } catch (UnknownHostException e) {
+      resolvedAddress.complete(Optional.empty());
+    } catch (RuntimeException e) {
+      resolvedAddress.completeExceptionally(e);
+    } finally {
+      RUNNING.remove(host);
+    }
+  }
+
+  public LookupResult awaitResultOrTimeout() {
+    return result.join();
+  }
+
+  LookupResult awaitWithoutTimeout() {
+    return LookupResult.ofCompletedLookup(resolvedAddress.join());
+  }
+}

@@ -1,0 +1,49 @@
+package io.ssyncd.log.atomix.pair;
+
+import io.ssyncd.log.LogConfig.MemberAddress;
+import io.ssyncd.log.atomix.codec.FieldReader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
+import java.util.Optional;
+
+/**
+ * The join request with which a host introduces itself to a cluster. The encoding is big-endian and
+ * has these fields:
+ *
+ * <ul>
+ *   <li>the format version, which is 1 (1 byte)
+ *   <li>whether a cluster name follows (1 byte), then that name if so
+ *   <li>the host's name and address, encoded like a member in {@code MemberList}
+ * </ul>
+ *
+ * <p>Names are UTF-8 with a one-byte length prefix.
+ *
+ * @param cluster the cluster whose data the host has, or empty if it has no data
+ * @param name the host's member name in that cluster, or otherwise its preferred name
+ * @param address the address on which the host listens
+ * @deprecated Internal to ssyncd. It stays public for compatibility.
+ */
+@Deprecated(since = "1.2.0")
+public record Introduction(Optional<String> cluster, String name, MemberAddress address) {
+  private static final byte VERSION = 1;
+  private static final int MAX_BYTES = 2 + 3 * 256 + 3;
+
+  public byte[] encode() {
+    FieldWriter to = new FieldWriter().writeU8(VERSION).writeBoolean(cluster.isPresent());
+    cluster.ifPresent(to::writeName);
+    return to.writeMember(name, address).toByteArray();
+  }
+
+  /**
+   * Decodes a join request.
+   *
+   * @throws IllegalArgumentException if the bytes are malformed
+   */
+  public static Introduction decodeJoinRequest(byte[] bytes) {
+    FieldReader from =
+        new FieldReader("the join request", bytes, MAX_BYTES).requireVersion(VERSION);
+    return new Introduction(
+        from.readBoolean() ? Optional.of(from.readName()) : Optional.empty(),
+        from.readName(),
+        from.readAddress());
+  }
+}

@@ -1,0 +1,7 @@
+/**
+ * The messages with which the members of pair mode find each other. Start with {@link Introduce}.
+ */
+@NullMarked
+package io.ssyncd.log.atomix.pair;
+
+import org.jspecify.annotations.NullMarked;

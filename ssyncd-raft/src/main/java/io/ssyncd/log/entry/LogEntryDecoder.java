@@ -1,0 +1,287 @@
+package io.ssyncd.log.entry;
+
+import io.ssyncd.log.UnsupportedEntryException;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.internal.Interner;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Decodes one log entry from the binary format that {@link EntryCodec} documents. */
+final class LogEntryDecoder {
+  /**
+   * The minimum encoded size of a list element in a batch. An element is a mutation, or the name of
+   * a farm, table or map. The decoder uses this size to reject a list length that cannot fit into
+   * the remaining bytes.
+   */
+  private static final int MIN_ELEMENT_BYTES = 3;
+
+  private final ByteReader reader;
+  private final Interner interner;
+  private Set<Integer> forms = Set.of();
+
+  LogEntryDecoder(byte[] entry, Interner interner) {
+    this.reader = new ByteReader(entry, 0, entry.length);
+    this.interner = interner;
+  }
+
+  Entry decode() throws MalformedEntryException {
+    try {
+      Entry entry = readEntry();
+      reader.requireNoTrailingBytes();
+      return entry;
+    } catch (IllegalArgumentException cause) {
+      // The constructor of a decoded key, record or entry rejected its arguments, which means that
+      // the log entry is malformed.
+      throw new MalformedEntryException(reader.offset(), cause);
+    }
+  }
+
+  private Entry readEntry() throws MalformedEntryException {
+    int version = reader.readU8("version");
+    if (version == 0) {
+      throw reader.malformedException("the log entry has the invalid format version 0");
+    }
+    if (version > EntryCodec.VERSION_WITH_FORMS) {
+      throw new UnsupportedEntryException("the log entry has format version " + version);
+    }
+    if (version == EntryCodec.VERSION_WITH_FORMS) {
+      forms = readRequiredFormatExtensions();
+    }
+    int type = reader.readU8("type");
+    switch (type) {
+      case EntryCodec.OPEN:
+        return new Entry.Open(readMemberName(), reader.readUuid("request"));
+      case EntryCodec.BATCH:
+        return readBatch();
+      case EntryCodec.COMMAND:
+        return new Entry.Command(reader.readUuid("request"), readOperation());
+      case EntryCodec.MARK:
+        return new Entry.Mark(reader.readUuid("request"));
+      case EntryCodec.RESTORE:
+        return new Entry.Restore(reader.readUuid("request"), readRestoreStep());
+      case EntryCodec.PURGE:
+        return readPurge();
+      case EntryCodec.SERVICE:
+        return readPluginStateMachineEntry();
+      default:
+        throw new UnsupportedEntryException("the log entry has the unknown type " + type);
+    }
+  }
+
+  /**
+   * Reads the list of format extensions (forms) from the log entry's header. A member must support
+   * all of them to apply the entry.
+   *
+   * @throws UnsupportedEntryException if the list names an unknown record kind. The caller must not
+   *     skip the entry, because this member would then diverge from the others
+   */
+  private Set<Integer> readRequiredFormatExtensions() throws MalformedEntryException {
+    int count = reader.readU8("number of forms");
+    Set<Integer> all = new HashSet<>();
+    for (int i = 0; i < count; i++) {
+      int form = reader.readU8("form");
+      if (form < EntryCodec.FIRST_SERVICE
+          && !Kind.isCode(form)
+          && !EntryCodec.RULES.contains(form)) {
+        throw new UnsupportedEntryException(
+            "the log entry contains the unknown record kind " + form);
+      }
+      all.add(form);
+    }
+    return all;
+  }
+
+  private Entry readPluginStateMachineEntry() throws MalformedEntryException {
+    if (forms.size() != 1) {
+      throw reader.malformedException(
+          "the log entry names " + forms.size() + " state machines instead of one");
+    }
+    return new Entry.Service(
+        forms.iterator().next(), reader.readBytes(reader.remaining(), "content"));
+  }
+
+  /**
+   * Reads a record kind, such as Pound session or xt_recent entry. A kind that older releases do
+   * not know must be declared in the log entry's header, so that those releases halt. An entry that
+   * lacks this declaration is rejected as malformed.
+   */
+  private Kind readKind() throws MalformedEntryException {
+    Kind kind = Kind.ofCode(reader.readU8("kind"));
+    if (!kind.isReadByAll() && !forms.contains(kind.code())) {
+      throw reader.malformedException(
+          "record kind " + kind.code() + " is not declared in the log entry's header");
+    }
+    return kind;
+  }
+
+  private String readMemberName() throws MalformedEntryException {
+    String name =
+        interner.name(reader.readString("name of the member whose session changes are replicated"));
+    if (name.isEmpty()) {
+      throw reader.malformedException(
+          "the log entry must name the member whose session changes are replicated, but the name is"
+              + " empty");
+    }
+    return name;
+  }
+
+  private Entry readBatch() throws MalformedEntryException {
+    String ingester = readMemberName();
+    long epoch = reader.readI64("epoch");
+    long sequence = reader.readI64("sequence");
+    return new Entry.Batch(ingester, epoch, sequence, readMutations());
+  }
+
+  private Entry readPurge() throws MalformedEntryException {
+    int last = reader.readU8("flag that marks the last log entry of a purge");
+    List<Mutation> deletes = readMutations();
+    if (last > 1 || !deletes.stream().allMatch(Mutation.Delete.class::isInstance)) {
+      throw reader.malformedException(
+          "a log entry that purges records may contain only deletions and padding");
+    }
+    long padding = reader.readU32("length of the padding");
+    if (padding > reader.remaining()) {
+      throw reader.malformedException(
+          "the log entry declares "
+              + padding
+              + " bytes of padding, but "
+              + reader.remaining()
+              + " bytes remain");
+    }
+    reader.requireZeros((int) padding, "padding");
+    return new Entry.Purge(deletes, (int) padding, last == 1);
+  }
+
+  private Entry.RestoreStep readRestoreStep() throws MalformedEntryException {
+    int what = reader.readU8("step");
+    switch (what) {
+      case EntryCodec.RESTORE_BEGIN:
+        return new Entry.RestoreStep.Begin(reader.readI64("time at which the backup was saved"));
+      case EntryCodec.RESTORE_PART:
+        int number = readPositiveInt("part number within the backup restore");
+        List<Mutation> records = readMutations();
+        if (!records.stream().allMatch(Mutation.Put.class::isInstance)) {
+          throw reader.malformedException(
+              "a log entry that restores part of a backup may only insert records");
+        }
+        return new Entry.RestoreStep.Part(number, records);
+      case EntryCodec.RESTORE_END:
+        int parts = (int) reader.readU32("number of parts");
+        return new Entry.RestoreStep.End(
+            parts,
+            reader.readI64("number of records"),
+            reader.readI64("digest of the records"),
+            forms.stream()
+                .filter(Kind::isCode)
+                .map(Kind::ofCode)
+                .filter(Kind::isOverride)
+                .collect(Collectors.toSet()));
+      case EntryCodec.RESTORE_ABANDON:
+        return new Entry.RestoreStep.Abandon();
+      default:
+        throw reader.malformedException("the backup restore step code " + what + " is unknown");
+    }
+  }
+
+  private int readPositiveInt(String fieldDescription) throws MalformedEntryException {
+    long number = reader.readU32(fieldDescription);
+    if (number < 1 || number > Integer.MAX_VALUE) {
+      throw reader.malformedException(fieldDescription + " is " + number);
+    }
+    return (int) number;
+  }
+
+  private List<Mutation> readMutations() throws MalformedEntryException {
+    Scope[] scopes = new Scope[readBoundedCount("scopes", EntryCodec.MAX_SCOPES)];
+    Mutation[] mutations = new Mutation[readBoundedCount("mutations", EntryCodec.MAX_MUTATIONS)];
+    for (int i = 0; i < scopes.length; i++) {
+      Kind kind = readKind();
+      scopes[i] =
+          new Scope(kind, interner.name(reader.readString("name of the farm, table or map")));
+    }
+    for (int i = 0; i < mutations.length; i++) {
+      mutations[i] = readMutation(scopes);
+    }
+    return List.of(mutations);
+  }
+
+  private int readBoundedCount(String itemDescription, int maxCount)
+      throws MalformedEntryException {
+    int count = reader.readU16("number of " + itemDescription);
+    if (count > maxCount || count * MIN_ELEMENT_BYTES > reader.remaining()) {
+      throw reader.malformedException(
+          "the batch declares "
+              + count
+              + " "
+              + itemDescription
+              + ", but only "
+              + reader.remaining()
+              + " bytes remain");
+    }
+    return count;
+  }
+
+  private Mutation readMutation(Scope[] scopes) throws MalformedEntryException {
+    int what = reader.readU8("mutation");
+    int position = reader.readU16("index of the mutation's farm, table or map");
+    if (position >= scopes.length) {
+      throw reader.malformedException(
+          "a mutation refers to farm, table or map number "
+              + position
+              + ", but the batch lists only "
+              + scopes.length
+              + " of them");
+    }
+    Scope scope = scopes[position];
+    switch (what) {
+      case EntryCodec.PUT:
+        return new Mutation.Put(RecordCodec.read(scope, reader, interner));
+      case EntryCodec.DELETE:
+        return new Mutation.Delete(RecordCodec.readKey(scope, reader));
+      case EntryCodec.EVICT:
+        if (!forms.contains(EntryCodec.EVICTIONS)) {
+          throw reader.malformedException("evictions are not declared in the log entry's header");
+        }
+        return new Mutation.Delete(RecordCodec.readKey(scope, reader), /* evicted= */ true);
+      case EntryCodec.CLEAR_SCOPE:
+        return new Mutation.ClearScope(scope);
+      default:
+        throw reader.malformedException("the mutation code " + what + " is unknown");
+    }
+  }
+
+  private Entry.Operation readOperation() throws MalformedEntryException {
+    int what = reader.readU8("operation");
+    Kind kind = readKind();
+    switch (what) {
+      case EntryCodec.START_FEED:
+        return new Entry.Operation.StartFeed(new Feed(kind, readName("feed")));
+      case EntryCodec.STOP_FEED:
+        return new Entry.Operation.StopFeed(new Feed(kind, readName("feed")));
+      case EntryCodec.CLEAR:
+        return new Entry.Operation.Clear(kind, readOptionalScope(kind));
+      default:
+        throw reader.malformedException("the operation code " + what + " is unknown");
+    }
+  }
+
+  private @Nullable Scope readOptionalScope(Kind kind) throws MalformedEntryException {
+    int present = reader.readU8("flag that says whether a farm, table or map is named");
+    if (present > 1) {
+      throw reader.malformedException(
+          "the flag that says whether a farm, table or map is named must be 0 or 1, but is "
+              + present);
+    }
+    return present == 1 ? new Scope(kind, readName("scope")) : null;
+  }
+
+  private String readName(String fieldDescription) throws MalformedEntryException {
+    return interner.name(reader.readString("name of the " + fieldDescription));
+  }
+}

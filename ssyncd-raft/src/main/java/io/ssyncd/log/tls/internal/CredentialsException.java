@@ -1,0 +1,36 @@
+package io.ssyncd.log.tls.internal;
+
+/**
+ * Thrown when a certificate, key or CA file is unusable. The message gives the file and the
+ * problem.
+ */
+public final class CredentialsException extends Exception {
+  private static final long serialVersionUID = 1L;
+
+  /** Identifies one of the three TLS files. */
+  public enum Part {
+    CERTIFICATE,
+    KEY,
+    CA;
+
+    /**
+     * Returns the name of the setting under {@code cluster.tls} that holds this file's path, such
+     * as {@code key}.
+     */
+    public String word() {
+      return name().toLowerCase(java.util.Locale.ROOT);
+    }
+  }
+
+  private final Part part;
+
+  CredentialsException(Part part, String message) {
+    super(message);
+    this.part = part;
+  }
+
+  /** Returns which TLS file is unusable. */
+  public Part part() {
+    return part;
+  }
+}

@@ -1,0 +1,34 @@
+package io.ssyncd.node.internal;
+
+import io.ssyncd.session.Scope;
+import java.util.List;
+import java.util.SortedMap;
+
+/**
+ * The result of a purge, which deletes records from the replicated state and from every member's
+ * Raft files.
+ *
+ * @param purged the number of deleted records per farm, table or map; in a dry run, the number of
+ *     matching records
+ * @param index the index of the purge's last log entry; 0 in a dry run
+ * @param done the members, including this one, whose files no longer contain the purged records
+ * @param open the reachable members that had not finished when the report was created
+ * @param away the unreachable members, whose files contain the records until they reconnect
+ */
+public record PurgeReport(
+    SortedMap<Scope, Integer> purged,
+    long index,
+    List<String> done,
+    List<String> open,
+    List<String> away) {
+  public PurgeReport {
+    done = List.copyOf(done);
+    open = List.copyOf(open);
+    away = List.copyOf(away);
+  }
+
+  /** Returns whether every member has removed the purged records from its files. */
+  public boolean complete() {
+    return open.isEmpty() && away.isEmpty();
+  }
+}

@@ -1,0 +1,270 @@
+package io.ssyncd.table.state;
+
+import io.ssyncd.log.Outcome;
+import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.UnsupportedEntryException;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.Scope;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.SortedSet;
+import java.util.TreeSet;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Holds the replicated state and the rules by which log entries change it. The rules are
+ * deterministic: they use no clock, randomness, configuration or hash table order. Not thread-safe.
+ */
+final class TableState {
+  /**
+   * The maximum number of digest checkpoints that are kept. A checkpoint is the checksum of the
+   * replicated state at a log index at which the members compare their state.
+   */
+  static final int MAX_DIGEST_CHECKPOINTS = 16;
+
+  long appliedIndex;
+  long epoch;
+  long sequence;
+  @Nullable String ingester;
+  final SortedSet<Feed> startedFeeds = new TreeSet<>();
+  final SortedSet<Feed> stoppedFeeds = new TreeSet<>();
+  final AppliedRequests requests = new AppliedRequests();
+
+  /** Snapshots and the digest include these times only if {@link #storesClearOrPurgeTimes}. */
+  ClearOrPurgeTimes clearOrPurgeTimes = new ClearOrPurgeTimes();
+
+  final Deque<TableMark> digestCheckpoints = new ArrayDeque<>();
+
+  /**
+   * The record count and checksum of each farm, table and map, as of the last log entry that
+   * requested a state comparison between members. Null after loading a snapshot, because snapshots
+   * do not include these values.
+   */
+  @Nullable MarkedScopes lastCheckpointSummary;
+
+  ReplicatedRecordStore scopes = new ReplicatedRecordStore();
+
+  /**
+   * The records received so far while a backup is being restored, or null if no restore is in
+   * progress.
+   */
+  @Nullable RestoreStagingArea restoring;
+
+  /**
+   * The numeric codes of the optional features, such as additional record kinds, that log entries
+   * have used so far; see {@link io.ssyncd.log.entry.EntryCodec}. A member must support all of
+   * these features to load this state. The set never shrinks.
+   */
+  final SortedSet<Integer> forms = new TreeSet<>();
+
+  /**
+   * The additional state machines that share the Raft log, keyed by the numeric code in their log
+   * entries. Their state is part of the replicated state.
+   */
+  final SortedMap<Integer, StateMachine> services;
+
+  TableState(SortedMap<Integer, StateMachine> services) {
+    this.services = services;
+  }
+
+  /** Returns false while the cluster may have a member with a release before 1.2.0. */
+  boolean storesClearOrPurgeTimes() {
+    return forms.contains(EntryCodec.CLEAR_OR_PURGE_TIMES);
+  }
+
+  /**
+   * Keeps only the times in the remembered request IDs. Until the times are stored, those are all
+   * that a snapshot holds, and thus all on which the members agree.
+   */
+  void resetClearOrPurgeTimesToRequests() {
+    clearOrPurgeTimes = new ClearOrPurgeTimes();
+    for (UUID request : requests.resultsByRequestId().keySet()) {
+      ClearOrPurgeWatermark.decodeFromRequestId(request).ifPresent(clearOrPurgeTimes::advance);
+    }
+  }
+
+  Outcome apply(long index, long atMs, Entry entry, Set<Integer> entryForms) {
+    if (entryForms.contains(EntryCodec.CLEAR_OR_PURGE_TIMES) && !storesClearOrPurgeTimes()) {
+      resetClearOrPurgeTimesToRequests();
+    }
+    Outcome outcome = apply(index, atMs, entry);
+    forms.addAll(entryForms);
+    return outcome;
+  }
+
+  private Outcome apply(long index, long atMs, Entry entry) {
+    if (entry instanceof Entry.Batch batch) {
+      return apply(batch);
+    } else if (entry instanceof Entry.Open open) {
+      return applyUnlessDuplicateRequest(
+          index, atMs, open.request(), () -> startNewLeaderEpoch(index, open.ingester()));
+    } else if (entry instanceof Entry.Command command) {
+      return applyUnlessDuplicateRequest(
+          index, atMs, command.request(), () -> applyOperation(command.operation()));
+    } else if (entry instanceof Entry.Restore restore) {
+      return apply(index, restore);
+    } else if (entry instanceof Entry.Purge purge) {
+      purge.deletes().forEach(scopes::apply);
+      return Outcome.APPLIED;
+    } else if (entry instanceof Entry.Service service) {
+      return requireStateMachine(service.service()).apply(index, atMs, service.content().toArray());
+    }
+    saveDigestCheckpoint(((Entry.Mark) entry).request(), index);
+    return Outcome.APPLIED;
+  }
+
+  /**
+   * Returns the state machine with the given code. An unknown code throws an exception that halts
+   * this member, because skipping the entry would make the state diverge.
+   */
+  StateMachine requireStateMachine(int code) {
+    StateMachine service = services.get(code);
+    if (service == null) {
+      throw new UnsupportedEntryException("the log entry is for the unknown state machine " + code);
+    }
+    return service;
+  }
+
+  private Outcome apply(Entry.Batch batch) {
+    if (batch.epoch() != epoch || !batch.ingester().equals(ingester)) {
+      return Outcome.STALE_EPOCH;
+    }
+    if (batch.sequence() <= sequence) {
+      return Outcome.DUPLICATE;
+    }
+    if (batch.sequence() != sequence + 1) {
+      return Outcome.GAP;
+    }
+    for (Mutation mutation : batch.mutations()) {
+      scopes.apply(mutation);
+    }
+    sequence = batch.sequence();
+    return Outcome.APPLIED;
+  }
+
+  private Outcome apply(long index, Entry.Restore restore) {
+    UUID request = restore.request();
+    RestoreStagingArea staged = restoring;
+    boolean known = staged != null && staged.requestId().equals(request);
+    if (requests.findResult(request) != null) {
+      return Outcome.DUPLICATE;
+    }
+    Entry.RestoreStep step = restore.step();
+    if (step instanceof Entry.RestoreStep.Begin begin) {
+      if (known) {
+        return Outcome.DUPLICATE;
+      }
+      restoring = new RestoreStagingArea(request, begin.savedAtMs());
+      return Outcome.APPLIED;
+    }
+    if (!known || staged == null) {
+      return Outcome.STALE_EPOCH;
+    }
+    if (step instanceof Entry.RestoreStep.Part part) {
+      return staged.addPart(part);
+    }
+    if (step instanceof Entry.RestoreStep.End end) {
+      if (!staged.matchesExpectedCountsAndDigest(end)) {
+        return Outcome.GAP;
+      }
+      scopes = staged.mergeLiveRecords(scopes, end);
+      // Reject the leader's changes that are still in flight, so that they cannot overwrite the
+      // restored records. Changing the epoch does this: each batch of changes carries an epoch
+      // number, and is applied only if that number is current.
+      epoch = index;
+      sequence = 0;
+      ingester = null;
+    }
+    restoring = null;
+    requests.rememberResultForDeduplication(
+        request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
+    return Outcome.APPLIED;
+  }
+
+  private Outcome applyUnlessDuplicateRequest(
+      long index, long atMs, UUID request, Runnable effect) {
+    if (requests.findResult(request) != null) {
+      return Outcome.DUPLICATE;
+    }
+    effect.run();
+    ClearOrPurgeWatermark.decodeFromRequestId(request)
+        .ifPresent(time -> clearOrPurgeTimes.advance(time, atMs));
+    requests.rememberResultForDeduplication(
+        request, new AppliedRequests.RequestResult(index, Outcome.APPLIED));
+    return Outcome.APPLIED;
+  }
+
+  private void startNewLeaderEpoch(long index, String leaderName) {
+    epoch = index;
+    sequence = 0;
+    ingester = leaderName;
+  }
+
+  private void applyOperation(Entry.Operation operation) {
+    if (operation instanceof Entry.Operation.StartFeed start) {
+      startedFeeds.add(start.feed());
+      stoppedFeeds.remove(start.feed());
+    } else if (operation instanceof Entry.Operation.StopFeed stop) {
+      stoppedFeeds.add(stop.feed());
+      startedFeeds.remove(stop.feed());
+    } else if (operation instanceof Entry.Operation.Clear clear) {
+      Scope scope = clear.scope();
+      if (scope != null) {
+        scopes.clear(scope);
+      } else {
+        scopes.clear(clear.kind());
+      }
+    }
+  }
+
+  private void saveDigestCheckpoint(UUID request, long index) {
+    if (digestCheckpoints.size() == MAX_DIGEST_CHECKPOINTS) {
+      digestCheckpoints.removeFirst();
+    }
+    digestCheckpoints.addLast(
+        new TableMark(request, index, TableDigest.toHex(digestOfEntireState())));
+    lastCheckpointSummary = new MarkedScopes(index, scopes.recordCountsAndDigestsByScope());
+  }
+
+  /**
+   * Returns the checksum of the whole replicated state. It covers the records, the IDs of applied
+   * requests, the stored clear, purge and eviction times, the metadata, any backup restore in
+   * progress, and the additional state machines. It does not cover the stored checksums of earlier
+   * comparisons between members. Otherwise an old mismatch would persist after the state was
+   * repaired.
+   */
+  long digestOfEntireState() {
+    RestoreStagingArea staged = restoring;
+    long sum = scopes.sumOfRecordHashes() + requests.sumOfRequestHashes() + metadataDigest();
+    sum += storesClearOrPurgeTimes() ? clearOrPurgeTimes.digest() : 0;
+    sum += scopes.sumOfEvictionDigests();
+    for (int form : forms) {
+      StateMachine service = services.get(form);
+      long state = service == null ? 0 : service.stateDigest();
+      byte[] encodedDigest = ByteBuffer.allocate(Long.BYTES).putLong(state).array();
+      sum += TableDigest.hash(form, encodedDigest, encodedDigest.length);
+    }
+    return staged == null ? sum : sum + staged.computeDigest();
+  }
+
+  private long metadataDigest() {
+    StringBuilder text = new StringBuilder();
+    text.append(ingester == null ? "-" : ingester.length() + " " + ingester);
+    // Include in the checksum each farm or record kind whose replication an operator has started
+    // (+) or stopped (-). NUL is a safe separator, because farm names cannot contain it.
+    startedFeeds.forEach(feed -> text.append("\0+").append(feed));
+    stoppedFeeds.forEach(feed -> text.append("\0-").append(feed));
+    byte[] utf8 = text.toString().getBytes(StandardCharsets.UTF_8);
+    ByteBuffer bytes = ByteBuffer.allocate(16 + utf8.length);
+    bytes.putLong(epoch).putLong(sequence).put(utf8);
+    return TableDigest.hash(0, bytes.array(), bytes.position());
+  }
+}
