@@ -563,8 +563,7 @@
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
             <compilerArgs>
-              <!-- The product uses its own deprecated types. DeprecationRules reports the use of others. -->
-              <arg>-Xlint:all,-processing,-serial,-options,-classfile,-deprecation</arg>
+              <arg>-Xlint:all,-processing,-serial,-options,-classfile</arg>
               <!-- By default, each concatenation generates method handles at its first use, which cost memory and startup time. -->
               <arg>-XDstringConcat=inline</arg>
             </compilerArgs>

@@ -7,10 +7,7 @@ import org.jspecify.annotations.Nullable;
  * Collects the failures of an operation that covers several xt_recent tables or nftables maps. The
  * operation can then continue after one table or map has failed, and report all failures at the
  * end. Not thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class ScopeFailures {
   private final String noun;
   private final String action;

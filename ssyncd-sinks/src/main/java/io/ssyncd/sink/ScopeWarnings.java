@@ -14,10 +14,7 @@ import java.util.function.BiPredicate;
  * Tracks the warnings that arise while replicated records are written to xt_recent tables or
  * nftables maps. A warning stays until a later write of the same table or map no longer raises it,
  * or until its cause is gone. Only one thread may write, but any thread may call {@link #all}.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class ScopeWarnings {
 
   private final Kind kind;

@@ -7,10 +7,7 @@ import java.util.OptionalLong;
  * A rate limiter that rations log messages to a fixed number per minute, and counts the suppressed
  * ones. It is meant for messages that remote peers can trigger. For a message that is always the
  * same, use {@link RepeatedFailure}. Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class MinuteRation {
   private static final Duration MINUTE = Duration.ofMinutes(1);
 

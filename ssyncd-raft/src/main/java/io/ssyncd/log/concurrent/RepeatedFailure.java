@@ -5,10 +5,7 @@ import java.time.Duration;
 /**
  * Throttles the logging of a recurring failure, so that it cannot flood the log. The first failure
  * is logged, and then at most one per minute with a count. Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class RepeatedFailure {
   private static final Duration LOG_INTERVAL = Duration.ofMinutes(1);
 

@@ -16,10 +16,7 @@ import java.util.UUID;
  * Collects mutations in order until a size limit is reached, and encodes them as an {@link
  * Entry.Batch}. Any single mutation fits into an empty batch. Not thread-safe; reusable after
  * {@link #clear}.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class BatchBuilder {
   private static final int INITIAL_BUFFER_BYTES = 4 * 1024;
 

@@ -17,10 +17,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Creates private files and directories, which only their owner can access regardless of the umask.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class OwnFiles {
   private static final int GROUP_AND_OTHER_BITS = 0077;
   private static final int STICKY_BIT = 01000;

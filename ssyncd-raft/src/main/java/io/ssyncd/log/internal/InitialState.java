@@ -5,12 +5,7 @@ import io.ssyncd.log.StateMachine;
 import java.io.IOException;
 import java.io.OutputStream;
 
-/**
- * A verified backup from which a new cluster starts; see {@link ReplicatedLog#restoreFrom}.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
- */
-@Deprecated(since = "1.2.0")
+/** A verified backup from which a new cluster starts; see {@link ReplicatedLog#restoreFrom}. */
 public interface InitialState {
   /** Returns a hash of the content, never 0. The founding members must have the same one. */
   long fingerprint();

@@ -18,10 +18,7 @@ import java.util.function.Predicate;
  * Reads the change history of records from the Raft log. A query scans the whole log, up to about
  * 256 MiB, which takes seconds. One query runs at a time, and up to {@value #MAX_WAITING} more may
  * wait. Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Histories {
   /** The maximum number of records in one response. */
   public static final int MAX_RECORDS = 100;

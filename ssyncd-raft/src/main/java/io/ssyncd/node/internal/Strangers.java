@@ -16,10 +16,7 @@ import java.util.Set;
 /**
  * Checks whether "strangers", meaning untrusted local users, can modify a file. Only root and the
  * daemon's user are trusted by default.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Strangers {
   private static final int FILE_TYPE_MASK = 0170000;
   private static final int SYMLINK_TYPE = 0120000;

@@ -10,10 +10,7 @@ import java.util.Map;
  *
  * <p>Holds at most {@link #MAX_VALUES} names and as many addresses. A full cache is cleared before
  * the next value is added. Not thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Interner {
   /** The maximum number of cached names, and separately of cached addresses. */
   public static final int MAX_VALUES = 4096;

@@ -17,10 +17,7 @@ import java.util.List;
  * new version of the request that fetches the digests.
  *
  * <p>Immutable. Construction takes about 0.1 s per million records.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class ScopeBuckets {
   /** The maximum number of buckets, chosen so that all bucket digests fit into one response. */
   public static final int MAX_BUCKETS = 1 << 14;

@@ -19,10 +19,7 @@ import java.util.function.Consumer;
 /**
  * The whole replicated state at one log index, and its conversion to and from a backup file ({@link
  * SavedTable}). A restore that is in progress is left out.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class StateBackup {
   private final TableCopy records;
   final SnapshotWriter withoutRecords;

@@ -28,10 +28,7 @@ import java.util.HexFormat;
  *
  * <p>Different releases compare digests, so any change requires a new log entry version.
  * Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class TableDigest {
   private static final VarHandle WORD =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);

@@ -102,28 +102,16 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
     return Optional.of(readiness.currentReadiness(table).worseOf(comparison.readiness()));
   }
 
-  /**
-   * @deprecated Internal to ssyncd, and not part of the library's API.
-   */
-  @Deprecated(since = "1.2.0")
   @Override
   public void setPeers(PeerEndpoints peers) {
     comparison.setPeers(peers);
   }
 
-  /**
-   * @deprecated Internal to ssyncd, and not part of the library's API.
-   */
-  @Deprecated(since = "1.2.0")
   @Override
   public byte[] respond(String member, byte[] request) {
     return comparison.respond(request);
   }
 
-  /**
-   * @deprecated Internal to ssyncd, and not part of the library's API.
-   */
-  @Deprecated(since = "1.2.0")
   @Override
   public boolean needsHandoverPreparation() {
     return false;

@@ -9,9 +9,7 @@ import io.ssyncd.session.Bytes;
  * @param timeoutMs the element's own timeout, or 0 if the map's timeout applies
  * @param endMs the expiry time in wall-clock milliseconds since 1970, or 0 if the element never
  *     expires
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record Element(Bytes key, Bytes data, long timeoutMs, long endMs) {
   /**
    * Returns the remaining lifetime to use when adding this element to the map.

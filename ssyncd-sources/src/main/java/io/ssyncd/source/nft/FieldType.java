@@ -12,10 +12,7 @@ import java.util.Optional;
  * The supported types for a field of an nftables map's key or data. Each type has a numeric code,
  * defined by {@code enum datatypes} in the nft program's datatype.h. The nft program stores the
  * code in the map's declaration, and the kernel does not interpret it.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public enum FieldType {
   IPV4_ADDR(7, 4),
   IPV6_ADDR(8, 16),

@@ -17,9 +17,7 @@ import java.util.stream.Collectors;
  * host byte order, but records store them big-endian.
  *
  * @param fields the fields in order; empty for the data of a set
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record FieldTypes(List<FieldType> fields) {
   /**
    * An empty list of fields, used as the value type of an nftables set. Unlike a map, a set has

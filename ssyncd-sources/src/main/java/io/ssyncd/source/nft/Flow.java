@@ -7,9 +7,7 @@ import io.ssyncd.session.Bytes;
  * address has 4 or 16 bytes. Both ports are 0 if the protocol has no ports.
  *
  * @param protocol the IP protocol number
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record Flow(
     Bytes source, Bytes destination, int protocol, int sourcePort, int destinationPort) {
   private static final int TUPLE = 1;

@@ -2,12 +2,7 @@ package io.ssyncd.source.nft;
 
 import java.io.IOException;
 
-/**
- * Opens the nftables maps of this host.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
- */
-@Deprecated(since = "1.2.0")
+/** Opens the nftables maps of this host. */
 public final class HostMaps {
   private HostMaps() {}
 

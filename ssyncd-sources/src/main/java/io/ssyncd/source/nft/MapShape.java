@@ -13,9 +13,7 @@ import java.util.Optional;
  * @param size the maximum number of elements, or 0 if not declared
  * @param objection why the map cannot be replicated, or empty if it can
  * @param intervals whether the keys are ranges instead of single values
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record MapShape(
     String name,
     String identity,

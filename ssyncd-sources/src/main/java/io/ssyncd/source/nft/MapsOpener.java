@@ -2,12 +2,7 @@ package io.ssyncd.source.nft;
 
 import java.io.IOException;
 
-/**
- * Opens access to the nftables maps of a network namespace, for use by the calling thread.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
- */
-@Deprecated(since = "1.2.0")
+/** Opens access to the nftables maps of a network namespace, for use by the calling thread. */
 @FunctionalInterface
 public interface MapsOpener {
   /**

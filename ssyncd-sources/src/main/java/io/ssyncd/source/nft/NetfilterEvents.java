@@ -10,10 +10,7 @@ import org.jspecify.annotations.Nullable;
  * Receives the kernel's notifications of new connections and ruleset changes on a dedicated thread.
  * The events cannot replace periodic scans of the maps, because the kernel drops events under load.
  * Connections are reported only if a rule enables conntrack.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class NetfilterEvents implements Closeable {
   /**
    * The netlink multicast group for new connections ({@code NFNLGRP_CONNTRACK_NEW} in nfnetlink.h).

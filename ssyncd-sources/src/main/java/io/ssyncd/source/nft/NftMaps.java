@@ -13,10 +13,7 @@ import java.util.function.Consumer;
 /**
  * Reads and writes the nftables maps of one network namespace. An operation on a missing map throws
  * {@link java.nio.file.NoSuchFileException}. Not thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public interface NftMaps extends Closeable {
   /** Returns all named maps and sets of all families and tables. */
   List<MapShape> all() throws IOException;

@@ -8,9 +8,7 @@ import org.jspecify.annotations.Nullable;
  * applied.
  *
  * @param key the first element that the kernel rejected, or null if the error names no element
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record Refusal(@Nullable Bytes key, Why why) {
   /**
    * The reason why the kernel rejected an nftables write, limited to the errors that callers need

@@ -15,10 +15,7 @@ import java.time.Duration;
  * look like the end of the dump.
  *
  * <p>Not thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class DumpEnd {
   /** The dump is considered complete if no frame arrives for this long. */
   static final Duration QUIET = Duration.ofSeconds(3);

@@ -15,10 +15,7 @@ import org.jspecify.annotations.Nullable;
  * <p>The legacy daemon writes correct lengths, so a frame with invalid fields is emitted as {@link
  * PairFrame.Refused} and decoding continues. A wrong magic number, an unknown type or a length
  * below the header size means that framing is lost, which is fatal.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class PairDecoder {
   private final byte[] frame = new byte[MAX_FRAME];
   private final LegacyFrameParser fields = new LegacyFrameParser();

@@ -11,10 +11,7 @@ import java.util.Optional;
  * Encodes frames of the legacy pair protocol; see {@link PairFrame}. Each method appends one frame
  * to a buffer, which must have {@link #MAX_FRAME} bytes free. The buffer's byte order is ignored
  * and left unchanged.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class PairEncoder {
   /** The maximum length of a frame, in bytes. */
   public static final int MAX_FRAME = LegacyFrameFormat.MAX_FRAME;

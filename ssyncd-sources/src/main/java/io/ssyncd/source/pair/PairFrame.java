@@ -21,10 +21,7 @@ import java.util.Arrays;
  *
  * <p>A backup sends type 8. The master then sends all xt_recent entries, all sessions and finally
  * live changes. The dump has no end marker.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public sealed interface PairFrame {
   /** Type 8: a backup requests a full dump followed by live changes. */
   record SyncRequest() implements PairFrame {}

@@ -12,10 +12,7 @@ import java.util.Set;
  * lock that covers all tables.
  *
  * <p>This class reads no clock; the caller passes the current time. Not thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class PollSchedule {
   /** The maximum share of one CPU for the scheduled scans of all tables. */
   static final double MAX_SHARE = 0.06;

@@ -3,12 +3,7 @@ package io.ssyncd.source.polled;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 
-/**
- * Reads the current thread's CPU time, to measure the cost of a scan.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
- */
-@Deprecated(since = "1.2.0")
+/** Reads the current thread's CPU time, to measure the cost of a scan. */
 public final class ProcessorTime {
   private static final ThreadMXBean THREADS = ManagementFactory.getThreadMXBean();
 

@@ -18,10 +18,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>This class remembers each deletion until it is committed, so that it can submit the deletion
  * again after a queue overflow. A later scan could not detect that deletion a second time.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Reporter {
   /**
    * The maximum number of uncommitted deletions that are remembered for resubmission. If the ingest

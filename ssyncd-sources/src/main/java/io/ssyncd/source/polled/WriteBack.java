@@ -6,10 +6,7 @@ import java.time.Duration;
  * Rate-limits requests to write records back to the kernel, so that a table that is emptied
  * repeatedly does not cause constant writes. One instance is shared across restarts of a poller.
  * Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class WriteBack {
   /**
    * The minimum interval between two requests to write the replicated records back to the kernel.

@@ -7,9 +7,7 @@ package io.ssyncd.source.pound;
  * @param end how the end of the dump was detected
  * @param liveness whether Pound still sends session events
  * @param atNanos when the dump ended, by {@link System#nanoTime()}
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record Dump(long generation, End end, Liveness liveness, long atNanos) {
   /** The way in which the end of a dump was detected. Pound sends no end marker. */
   public enum End {

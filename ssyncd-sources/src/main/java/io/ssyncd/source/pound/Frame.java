@@ -12,10 +12,7 @@ import io.ssyncd.session.HttpSession;
  *       key[k]}.
  *   <li>Actions 2, 4 and 5 then add {@code c u8, address[c] | lastAccess u64} (Unix seconds).
  * </ul>
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public sealed interface Frame {
   /** Action 1, sent to Pound: requests a dump of all sessions, followed by live events. */
   record SyncRequest(String farm) implements Frame {}

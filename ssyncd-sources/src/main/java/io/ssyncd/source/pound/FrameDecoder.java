@@ -36,10 +36,7 @@ import org.jspecify.annotations.Nullable;
  *       exception: its key and address each end at the first NUL.
  *   <li>A last access time that exceeds 32 bits.
  * </ul>
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class FrameDecoder {
   private static final int INCOMPLETE = -1;
 

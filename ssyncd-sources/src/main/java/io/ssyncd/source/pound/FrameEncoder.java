@@ -11,10 +11,7 @@ import java.nio.charset.StandardCharsets;
  * Encodes the frames that ssyncd sends to Pound. Send nothing else, because invalid data crashes
  * Pound. Each method appends one frame to a buffer and returns the frame's length. The buffer must
  * have {@link #MAX_FRAME} bytes free. Its byte order is ignored and left unchanged.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class FrameEncoder {
   /** The maximum length of a frame, in bytes. */
   public static final int MAX_FRAME =

@@ -21,10 +21,7 @@ import org.slf4j.LoggerFactory;
  * Replicates which services and backends are disabled in the leader's Pound, so that they stay
  * disabled after a failover. The leader polls its Pound and sends the state to the other members,
  * which apply it when they write to their Pound. The state is saved on disk. Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class MaintenanceLink {
   private static final Logger log = LoggerFactory.getLogger(MaintenanceLink.class);
 

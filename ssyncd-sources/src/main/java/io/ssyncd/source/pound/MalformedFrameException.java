@@ -5,10 +5,7 @@ import java.io.IOException;
 /**
  * Thrown if a stream contains data that is not a valid frame. Framing cannot be recovered, so the
  * caller must reconnect.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class MalformedFrameException extends IOException {
   private static final long serialVersionUID = 1L;
 

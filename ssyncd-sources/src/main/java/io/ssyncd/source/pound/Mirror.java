@@ -23,10 +23,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The socket reader thread adds sessions, and any thread may read. The lock is held for one
  * session at a time. Once this copy is full, further sessions are counted but not stored.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Mirror {
   private final String farm;
   private final int capacity;

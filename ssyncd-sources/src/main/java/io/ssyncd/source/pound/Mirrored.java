@@ -27,10 +27,7 @@ import org.jspecify.annotations.Nullable;
  *       u8} if equal to the session, and otherwise {@code 2 u8 | value}.
  *   <li>The sequence number of the latest requested session dump, as {@code i64}.
  * </ul>
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Mirrored {
   /**
    * The number of bytes at the start of an encoded session that hold its listener and service IDs.

@@ -14,9 +14,7 @@ import jnr.unixsocket.Credentials;
  * @param process the process identity
  * @param uid the process's user ID
  * @param configuredAtMs when the process read its configuration, in wall-clock milliseconds
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record Peer(PeerProcess process, int uid, long configuredAtMs) {
   /**
    * A counter that supplies a unique identity for each connection to a Pound in another PID

@@ -15,9 +15,7 @@ import java.util.Optional;
  *
  * @param pid the PID in this daemon's namespace
  * @param startTicks the start time in clock ticks since boot (field 22 of {@code /proc/PID/stat})
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record PeerProcess(long pid, long startTicks) {
   /**
    * {@code USER_HZ}, the time unit of {@code /proc}, which is 100 on all supported architectures.

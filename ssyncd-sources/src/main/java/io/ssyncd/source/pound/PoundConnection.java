@@ -19,10 +19,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * One connection to one Pound process, used to read events, request dumps and write sessions. One
  * thread runs the read loop. Any other thread may call {@link #dump} and {@link #send}.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class PoundConnection {
   /**
    * The maximum number of bytes in one write to Pound's socket. This size is known to work: Pound

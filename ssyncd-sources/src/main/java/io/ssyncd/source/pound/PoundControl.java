@@ -30,10 +30,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>The caller must exclude other writes and dump requests. Pound sends no events during a write,
  * and can crash if its sessions change during a dump.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class PoundControl {
   /** The maximum number of sessions in one call of {@link #add}. */
   public static final int MAX_BATCH = 1_000;

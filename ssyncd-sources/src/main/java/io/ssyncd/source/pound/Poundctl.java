@@ -27,10 +27,7 @@ import java.util.function.Predicate;
  *
  * <p>Only keys of up to {@value #MAX_KEY_BYTES} bytes are supported. Longer keys overflow a buffer
  * in poundctl 2.8a.15 and may crash it.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Poundctl {
   /**
    * The longest session key that poundctl can list safely. This is {@code KEY_SIZE} in the source

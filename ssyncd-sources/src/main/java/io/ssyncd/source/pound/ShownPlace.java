@@ -9,10 +9,7 @@ import org.jspecify.annotations.Nullable;
  * Builds the command output fields that show a session's place in Pound: its listener, service and
  * backend. If this host's Pound has the service or backend, the fields show its local index and
  * name. Otherwise they show the IDs from the replicated session. Scripts depend on the field names.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class ShownPlace {
   private ShownPlace() {}
 

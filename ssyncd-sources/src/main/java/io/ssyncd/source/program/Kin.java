@@ -6,10 +6,7 @@ import io.ssyncd.log.process.ProcessTracker;
  * Tracks a started program and its kin (all descendant processes, including orphans), so that they
  * can be killed together. The processes are identified by a marker environment variable, which
  * children inherit. A process that clears its environment is found only while its parent is alive.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Kin {
   private final ProcessTracker tracker = new ProcessTracker();
 

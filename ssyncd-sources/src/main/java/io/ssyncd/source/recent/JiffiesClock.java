@@ -25,10 +25,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Calibration takes 20 to 400 ms. It runs on the first call, and again one minute after a clock
  * jump. Other calls take up to 0.2 ms.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class JiffiesClock {
   /** The number of readings per calibration. */
   static final int READINGS = 50;

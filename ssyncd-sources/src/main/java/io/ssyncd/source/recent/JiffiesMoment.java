@@ -3,10 +3,7 @@ package io.ssyncd.source.recent;
 /**
  * An instant expressed both in jiffies (kernel ticks) and in wall-clock time, used to convert
  * between the two. A jiffies timestamp is taken to mean the middle of its tick. Immutable.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class JiffiesMoment {
   private static final long NANOS_PER_MILLI = 1_000_000;
 

@@ -15,10 +15,7 @@ import org.slf4j.LoggerFactory;
  * <p>A single calibration is not enough, because a virtual machine on a busy host counts ticks
  * late. Errors of 22 ms were observed, and a minute of sampling removes them. Samples are taken
  * every 0.25 s at first and then every 5 s. Each takes 0.3 ms.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class JiffiesWatch implements AutoCloseable {
   private static final long INITIAL_INTERVAL_MS = 250;
   private static final long STEADY_INTERVAL_MS = 5_000;

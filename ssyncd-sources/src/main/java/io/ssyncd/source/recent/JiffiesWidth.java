@@ -4,10 +4,7 @@ package io.ssyncd.source.recent;
  * The bit width of the kernel's jiffies counter ({@code unsigned long}), with the matching
  * wrap-around arithmetic. On a 32-bit kernel the counter first wraps five minutes after boot, so
  * only differences are meaningful.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public enum JiffiesWidth {
   /** A 32-bit kernel, on which jiffies wrap modulo 2^32. */
   BITS_32 {

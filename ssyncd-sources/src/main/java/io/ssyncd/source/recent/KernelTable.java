@@ -21,10 +21,7 @@ import org.jspecify.annotations.Nullable;
  * <p>All methods except {@link #name}, {@link #lock}, {@link #isRestored}, {@link #lastUse} and
  * {@link #enterStandby} require the lock. A writer holds the lock from its first read of the table
  * until it has verified the write. The poller skips a locked table.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class KernelTable {
   private final String name;
   private final ReentrantLock lock = new ReentrantLock();

@@ -24,10 +24,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>A table is ignored if its name is not valid in the replicated state, if it comes after the
  * first {@link TableFiles#MAX_TABLES} tables, or if no configured glob matches it.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class KernelTables {
   private static final long LOG_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(1);
   private static final Logger log = LoggerFactory.getLogger(KernelTables.class);

@@ -5,9 +5,7 @@ package io.ssyncd.source.recent;
  *
  * @param line the 1-based line number
  * @param offset the 0-based byte offset of the error in the table's text
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record MalformedRow(String table, long line, long offset, String problem) {
   @Override
   public String toString() {

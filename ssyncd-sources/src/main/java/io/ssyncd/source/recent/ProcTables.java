@@ -23,10 +23,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Accesses the xt_recent tables of a network namespace through {@code /proc/net/xt_recent}, or
  * through {@code /proc/PID/net/xt_recent} for another namespace.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class ProcTables implements TableFiles {
   /**
    * The read buffer size. The kernel returns 4 KB per read of an xt_recent table, and more only if

@@ -5,10 +5,7 @@ import java.util.Arrays;
 /**
  * An immutable row of an xt_recent table, with timestamps in this host's raw jiffies. Rows are
  * compared to detect changes.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class RecentRow {
   private final RecentAddress address;
   private final int ttl;

@@ -12,10 +12,7 @@ import java.util.Arrays;
  * See recent_seq_show in the kernel's net/netfilter/xt_recent.c. IPv6 addresses are not compressed.
  * A malformed row is reported and skipped. An instance parses one table once, and is not
  * thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class RecentTableParser {
   /**
    * The maximum row length. It allows for 65,536 timestamps, each with 20 digits and a two-byte

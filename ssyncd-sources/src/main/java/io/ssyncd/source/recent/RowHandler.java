@@ -1,11 +1,6 @@
 package io.ssyncd.source.recent;
 
-/**
- * Receives the rows of an xt_recent table as they are parsed.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
- */
-@Deprecated(since = "1.2.0")
+/** Receives the rows of an xt_recent table as they are parsed. */
 public interface RowHandler {
   /**
    * Called for each valid row.

@@ -5,10 +5,7 @@ import java.util.Arrays;
 /**
  * A mutable view of the xt_recent row that was just parsed. The parser reuses it for each row. Not
  * thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class RowView {
   /**
    * The maximum number of timestamps per row: 65,536 from the kernel's ring buffer, plus one for

@@ -5,12 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 
-/**
- * Access to the kernel's xt_recent directory, which has one file per table. Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
- */
-@Deprecated(since = "1.2.0")
+/** Access to the kernel's xt_recent directory, which has one file per table. Thread-safe. */
 public interface TableFiles {
   /** The maximum number of tables that are listed. */
   int MAX_TABLES = 4096;

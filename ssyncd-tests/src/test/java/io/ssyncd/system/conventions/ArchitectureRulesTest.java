@@ -15,5 +15,4 @@ import com.tngtech.archunit.junit.ArchTests;
 class ArchitectureRulesTest {
   @ArchTest static final ArchTests DEPENDENCIES = ArchTests.in(DependencyRules.class);
   @ArchTest static final ArchTests CODING = ArchTests.in(CodingRules.class);
-  @ArchTest static final ArchTests DEPRECATION = ArchTests.in(DeprecationRules.class);
 }

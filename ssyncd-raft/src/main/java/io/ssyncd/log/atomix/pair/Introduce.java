@@ -10,10 +10,7 @@ import java.util.Optional;
 /**
  * Introduces this host to a cluster by sending a join request to a running member. A host sends
  * this request if its Raft log is empty or outdated.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class Introduce {
   private Introduce() {}
 

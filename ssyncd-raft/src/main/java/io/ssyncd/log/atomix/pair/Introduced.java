@@ -27,9 +27,7 @@ import java.util.TreeMap;
  * @param name the requester's member name, meaningful only if it is a member
  * @param members all members of the cluster
  * @param text the reason for a rejection and the remedy, for the operator
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record Introduced(
     Code code, String cluster, String name, SortedMap<String, MemberAddress> members, String text) {
   private static final byte VERSION = 1;

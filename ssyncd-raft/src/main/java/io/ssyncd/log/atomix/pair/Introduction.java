@@ -20,9 +20,7 @@ import java.util.Optional;
  * @param cluster the cluster whose data the host has, or empty if it has no data
  * @param name the host's member name in that cluster, or otherwise its preferred name
  * @param address the address on which the host listens
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public record Introduction(Optional<String> cluster, String name, MemberAddress address) {
   private static final byte VERSION = 1;
   private static final int MAX_BYTES = 2 + 3 * 256 + 3;

@@ -20,10 +20,7 @@ import java.util.function.Function;
 /**
  * Compares the replicated state of two members, and responds to other members' comparison requests.
  * Thread-safe.
- *
- * @deprecated Internal to ssyncd. It stays public for compatibility.
  */
-@Deprecated(since = "1.2.0")
 public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable {
   /** The maximum number of differing records that one comparison lists. */
   public static final int MAX_RECORDS = 10_000;
