@@ -16,14 +16,6 @@ public final class ReadinessSummary {
 
   private ReadinessSummary() {}
 
-  /**
-   * Returns whether the status says how ready the members are to take over after a failover. A
-   * daemon of ssyncd 1.0.0 does not report this.
-   */
-  public static boolean statusIncludesReadiness(ClusterView status) {
-    return status.members().stream().anyMatch(member -> member.readiness().isPresent());
-  }
-
   public static String formatFailoverReadiness(MemberView member) {
     if (!member.reachable()) {
       return "UNREACHABLE";
@@ -80,19 +72,14 @@ public final class ReadinessSummary {
 
   /**
    * Returns informational sentences such as "A failover to lb2 would be delayed ...". They cover
-   * the failover problems for which {@code ssyncdctl status} shows no warning:
-   *
-   * <ul>
-   *   <li>problems that result from a setting that the operator chose deliberately;
-   *   <li>problems of a member whose ssyncd release is too old to report its own readiness.
-   * </ul>
+   * the failover problems for which {@code ssyncdctl status} shows no warning, because they result
+   * from a setting that the operator chose deliberately.
    */
   public static List<String> expectedFailoverImpacts(ClusterView status) {
     List<String> lines = new ArrayList<>();
     for (MemberView member : status.members()) {
-      boolean older = !member.readiness().flatMap(ReadinessView::reported).orElse(true);
       for (ComponentReadiness subject : member.readinessPerComponent()) {
-        if (older || subject.deliberate()) {
+        if (subject.deliberate()) {
           lines.add(
               "A failover to "
                   + member.name()

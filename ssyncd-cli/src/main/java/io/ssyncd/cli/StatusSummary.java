@@ -9,10 +9,8 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.node.warning.WarningType;
-import io.ssyncd.session.Kind;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -139,18 +137,17 @@ public final class StatusSummary {
   }
 
   private static Stream<MemberView> voters(ClusterView status) {
-    return members(status).filter(MemberView::isVoter);
+    return members(status).filter(MemberView::voter);
   }
 
   /**
    * Counts the reachable members that are in maintenance mode, using the warning that the status
-   * contains for each of them. A warning from ssyncd 1.0.0 lacks the member's name, so that member
-   * is assumed to be reachable.
+   * contains for each of them.
    */
   private static long countMembersInMaintenance(ClusterView status) {
     return warningsOfType(status, ClusterWarning.OUT_OF_SERVICE)
         .map(WarningField.MEMBER::valueIn)
-        .filter(name -> name == null || isReachable(status, name))
+        .filter(name -> name != null && isReachable(status, name))
         .count();
   }
 
@@ -181,12 +178,9 @@ public final class StatusSummary {
       StatusResponse status, UnaryOperator<String> formatName) {
     List<String> awaited = new ArrayList<>();
     status.awaited().forEach(member -> awaited.add(formatName.apply(member)));
-    boolean hasPoundSessions =
-        !status.sessions().getOrDefault(Kind.HTTP.word(), Map.of()).isEmpty();
     return "waiting for "
         + joinNames(awaited)
-        + "; every member must be reachable and run this release"
-        + (hasPoundSessions ? "; do not change pound.cfg until then" : "");
+        + "; every member must be reachable and run this release";
   }
 
   private static Stream<Warning> warningsOfType(ClusterView status, WarningType warningType) {

@@ -75,9 +75,9 @@ public interface HostRecords {
   }
 
   /**
-   * Looks up a session in the replicated state under its other key format. After an upgrade, one
-   * session can temporarily be stored under two keys. The old key identifies the Pound service by
-   * its position in the configuration file, and the new key by a position-independent label.
+   * Looks up a session in the replicated state under its other key format. One session can
+   * temporarily be stored under two keys. One key identifies the Pound service by its position in
+   * the configuration file, and the other by a position-independent label.
    *
    * @param key the session's key in either format
    * @param table the replicated state to search

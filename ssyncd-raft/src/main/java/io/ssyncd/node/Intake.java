@@ -22,16 +22,6 @@ public interface Intake {
   TableView table();
 
   /**
-   * Returns whether all members support sessions with labels. A label identifies a Pound service or
-   * backend regardless of its position in the configuration file. The caller must not queue
-   * sessions with labels while the result is false. Once true, the result stays true while this
-   * member is the leader.
-   */
-  default boolean readsLabels() {
-    return false;
-  }
-
-  /**
    * Reports that the local proxy process was replaced by a restart and has lost its sessions. In
    * response, the node stops reading changes from the proxy, writes the replicated records to the
    * new process, and resumes reading.

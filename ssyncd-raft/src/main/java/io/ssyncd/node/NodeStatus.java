@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  * @param feeds the replication status of each farm, or group of tables or maps, on this host
  * @param queues the depth and overflow count of every bounded queue
  * @param warnings the problems that need an operator's attention
- * @param awaited the members that block a cluster upgrade. Each either runs an older release, or is
- *     unreachable and might run one.
+ * @param awaited the members that block a cluster upgrade. Each lacks a format of this release, or
+ *     has not reported its formats.
  * @param probes the state of each probe on each balancer, ordered by probe and member; empty if no
  *     member reports a probe. The path to clients is fully checked only if all of them are passing.
  */
@@ -420,8 +420,7 @@ public record NodeStatus(
    * @param holdsVip whether the member is reachable and reports that its host holds the VIP
    * @param sinceLastContact the time since the member's last response; null for the local member,
    *     and for a member that has not responded since the local member started
-   * @param version the release that the member last reported; null for release 1.0.0 and earlier,
-   *     which report none
+   * @param version the release that the member last reported; null if it has reported none
    * @param uptime the time since the member started, by its wall clock; null if it is unreachable
    */
   public record MemberDetails(

@@ -28,10 +28,4 @@ public interface StandbyIntake {
    * a start without a quorum.
    */
   TableView replicatedState();
-
-  /**
-   * Returns whether all members can read session keys that name a Pound service by a stable ID
-   * (label) instead of by its position in pound.cfg. See {@link Intake#readsLabels}.
-   */
-  boolean allMembersSupportPoundServiceLabels();
 }

@@ -19,7 +19,7 @@ public sealed interface SessionKey permits HttpKey, RecentKey, OpaqueKey {
 
   /**
    * Returns whether the key identifies its Pound service by stable IDs (labels) instead of
-   * positions in pound.cfg. ssyncd 1.0.0 knows only positions, and would misread such a key.
+   * positions in pound.cfg.
    */
   default boolean isLabelled() {
     return false;

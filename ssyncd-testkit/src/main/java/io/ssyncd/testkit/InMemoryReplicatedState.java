@@ -24,7 +24,6 @@ public final class InMemoryReplicatedState implements Intake {
   private int replacements;
   private long sequence;
   private boolean full;
-  private volatile boolean labelsEnabled;
 
   public InMemoryReplicatedState() {
     table.apply(1, EntryCodec.encode(new Entry.Open(MEMBER, new UUID(0, 1))));
@@ -70,19 +69,6 @@ public final class InMemoryReplicatedState implements Intake {
    */
   public synchronized void setQueueFull(boolean queueFull) {
     full = queueFull;
-  }
-
-  /**
-   * Makes {@link #readsLabels} return true. This simulates a cluster in which all members support
-   * labels: stable service and backend IDs that do not depend on the order in pound.cfg.
-   */
-  public void enableStableServiceAndBackendIds() {
-    labelsEnabled = true;
-  }
-
-  @Override
-  public boolean readsLabels() {
-    return labelsEnabled;
   }
 
   @Override

@@ -15,16 +15,17 @@ import java.util.Optional;
 /**
  * A member of the cluster, as the responding daemon sees it.
  *
+ * @param voter false while the member is joining
  * @param clockOffsetMs how far the member's clock is ahead of the responding host's
  * @param lastServed when the member last served clients successfully
  * @param balancer present if the member is reachable and its HAProxy is active-active
- * @param readiness empty if the member is unreachable, or if the daemon is of release 1.0.0
+ * @param readiness empty if the member is unreachable
  */
 public record MemberView(
     String name,
     String address,
     boolean witness,
-    Optional<Boolean> voter,
+    boolean voter,
     Optional<String> role,
     boolean reachable,
     Optional<Long> appliedIndex,
@@ -53,7 +54,7 @@ public record MemberView(
         member.name(),
         member.address(),
         member.witness(),
-        Optional.of(member.voter()),
+        member.voter(),
         Optional.ofNullable(member.role()),
         member.reachable(),
         Optional.ofNullable(member.appliedIndex()),
@@ -66,11 +67,6 @@ public record MemberView(
         Optional.ofNullable(member.balancer()).map(Balancer::of),
         Optional.ofNullable(member.readiness()).map(ReadinessView::of),
         details);
-  }
-
-  /** A member does not vote while it is joining. It is a voter if the daemon does not say. */
-  public boolean isVoter() {
-    return voter.orElse(true);
   }
 
   public boolean holdsVip() {
@@ -108,15 +104,14 @@ public record MemberView(
   /**
    * Whether a member could take over after a failover without delay or data loss.
    *
-   * @param reported false if the member's release is too old to report its own readiness
+   * @param reported always true; scripts may still read this field
    */
-  public record ReadinessView(
-      String state, Optional<Boolean> reported, List<ComponentReadiness> subjects) {
+  public record ReadinessView(String state, boolean reported, List<ComponentReadiness> subjects) {
 
     static ReadinessView of(MemberReadiness readiness) {
       return new ReadinessView(
           readiness.worstProblemState().jsonName(),
-          Optional.of(true),
+          true,
           readiness.subjects().entrySet().stream()
               .map(each -> ComponentReadiness.of(each.getKey(), each.getValue()))
               .toList());

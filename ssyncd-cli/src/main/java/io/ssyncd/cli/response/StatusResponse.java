@@ -113,7 +113,7 @@ public record StatusResponse(
       List<LeaderChangeView> failovers,
       @Inline ServiceSummaries services) {}
 
-  /** The deciding rule and its reason. Daemons before 1.2.0 do not report them. */
+  /** The deciding rule and its reason. */
   public record Leadership(Optional<String> rule, Optional<String> why) {
 
     public static Leadership of(AddressStatus status) {

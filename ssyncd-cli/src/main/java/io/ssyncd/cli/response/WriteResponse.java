@@ -13,7 +13,7 @@ import java.util.Map;
  * @param lastKnown whether the records come from the local replica without confirmation by a
  *     quorum, so that they may be outdated
  * @param stateAgeMs the time since the local replica was last known to be up to date
- * @param errorsByKind the number of errors of each record kind; a 1.0.0 daemon sends none
+ * @param errorsByKind the number of errors of each record kind
  */
 public record WriteResponse(
     int version,

@@ -76,9 +76,8 @@ public final class WriteCommand extends BaseCommand {
     ObjectNode request = CliContext.newRequest("write");
     ArrayNode kinds = request.putArray("kinds");
     if (kindOrAll.equals(RecordKindArgument.RecordKindFilterArgument.ALL)) {
-      // Encode "write all" so that both old and new daemons understand it. An old daemon ignores
-      // the request field "all", so list the record kinds http and recent explicitly. A new daemon
-      // reads that field and writes every record kind, including nft.
+      // The C++ ssyncdctl always prints a result line for these two kinds. The daemon adds the
+      // other configured kinds.
       kinds.add(RecordKindArgument.HTTP).add(RecordKindArgument.RECENT);
       request.put("all", true);
     } else {

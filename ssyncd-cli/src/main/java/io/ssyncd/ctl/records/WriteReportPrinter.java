@@ -95,7 +95,7 @@ final class WriteReportPrinter {
 
   /**
    * Returns whether the write report contains an error that affects the given record kind. An error
-   * that names no record kind affects all kinds. ssyncd 1.0.0 never names the kind in an error.
+   * that names no record kind affects all kinds.
    */
   private static boolean hasErrorAffectingRecordKind(WriteResponse report, String kind) {
     long attributed = 0;

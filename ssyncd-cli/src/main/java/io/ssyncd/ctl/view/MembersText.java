@@ -71,7 +71,7 @@ public final class MembersText {
   }
 
   static String roleLabel(MemberView member) {
-    return member.isVoter() ? member.role().orElse("-") : "joining";
+    return member.voter() ? member.role().orElse("-") : "joining";
   }
 
   /** Formats a clock offset in milliseconds, or in seconds from one second upwards. */

@@ -61,10 +61,7 @@ final class StatusHeadline {
     if (StatusSummary.countTolerableMemberFailures(status) <= 0) {
       sentences.add("The cluster is too small to survive the failure of any member.");
     }
-    if (!ReadinessSummary.statusIncludesReadiness(status)) {
-      sentences.set(0, "Replication works.");
-      sentences.add("This daemon's release does not report readiness for a failover.");
-    } else if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
+    if (!ReadinessSummary.expectedFailoverImpacts(status).isEmpty()) {
       sentences.set(0, "There is no fault, but a failover would have the known costs below.");
     }
     if (status.warnings().stream().anyMatch(each -> INCOMPLETE_CHECKS.contains(each.code()))) {
@@ -74,9 +71,6 @@ final class StatusHeadline {
         .map(WarningView::toWarning)
         .anyMatch(HaproxyWarning.HAPROXY_HOLD_MISSING::matches)) {
       sentences.add("A reload of HAProxy can move clients or skip bans, as a notice below says.");
-    }
-    if (!status.awaited().isEmpty()) {
-      sentences.add("Members of an older release do not report all their faults.");
     }
     if (!status.datasets().isEmpty()) {
       sentences.add(
@@ -152,7 +146,7 @@ final class StatusHeadline {
     return String.join(" ", sentences);
   }
 
-  /** A warning without a member comes from a 1.0.0 daemon, and is about that daemon. */
+  /** A warning without a member is about the responding daemon. */
   private static String nameMembersWithFaults(StatusResponse status) {
     List<String> names =
         status.warnings().stream()

@@ -4,7 +4,6 @@ import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.ctl.terminal.WordWrapper;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningGroups;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -31,9 +30,8 @@ final class WarningsText {
     for (WarningView each : views) {
       Warning warning = each.toWarning();
       warnings.add(warning);
-      // Prefer the advice that the daemon sent, because the daemon may be newer than ssyncdctl and
-      // know more warning codes. Fall back to the built-in advice, because ssyncd 1.0.0 sends none.
-      advice.putIfAbsent(warning, each.advice().orElse(WarningCatalogue.adviceFor(warning)));
+      // The daemon may be newer than ssyncdctl, and know more warning codes.
+      advice.putIfAbsent(warning, each.advice());
     }
     StringBuilder out = new StringBuilder("\n");
     for (List<Warning> group : WarningGroups.groupByCause(warnings)) {

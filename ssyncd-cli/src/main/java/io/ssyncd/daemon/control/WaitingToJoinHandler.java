@@ -76,7 +76,7 @@ public final class WaitingToJoinHandler implements ControlRequestDispatcher {
 
   /**
    * Returns some of the fields of a {@link StatusResponse}, with placeholder values because no
-   * cluster state is known. The other fields stay absent, as in earlier releases.
+   * cluster state is known. The other fields stay absent.
    */
   private ObjectNode buildPlaceholderStatus() {
     ObjectNode node = JSON.objectNode().put("version", 1).put("node", name);

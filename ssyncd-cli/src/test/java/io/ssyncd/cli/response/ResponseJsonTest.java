@@ -81,10 +81,9 @@ class ResponseJsonTest {
   }
 
   @Test
-  void memberDefaultsToVoterWhenOlderDaemonOmitsFields() throws IOException {
+  void readsMissingFieldsOfAMemberAsEmpty() throws IOException {
     MemberView member =
         ResponseJson.read(json("{'name':'lb1','state':null,'lagMs':null}"), MemberView.class);
-    assertThat(member.isVoter()).isTrue();
     assertThat(member.readiness()).isEmpty();
     assertThat(member.readinessPerComponent()).isEmpty();
     assertThat(member.state()).isEmpty();

@@ -64,7 +64,7 @@ class WriteReportPrinterTest {
   void errorWithoutRecordKindMarksEveryKindAsFailed() throws Exception {
     assertThat(legacyLines("'errors':['a','b'],'errorsByKind':{'nft':1}"))
         .containsExactly("error writing http session data", "error writing nft data");
-    assertThat(legacyLines("'errors':['from a 1.0.0 daemon']"))
+    assertThat(legacyLines("'errors':['names no kind']"))
         .containsExactly("error writing http session data");
   }
 }

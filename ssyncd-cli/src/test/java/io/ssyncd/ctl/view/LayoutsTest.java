@@ -248,16 +248,12 @@ class LayoutsTest {
         .isEqualTo(
             "HEALTHY: The sessions are in sync. The path to clients is unchecked, because no probes"
                 + " are configured.");
-    ObjectNode mixed = readyStatus();
-    mixed.putArray("awaited").add("lb3");
-    assertThat(headline(mixed, ExitCode.OK)).contains("do not report all their faults");
     ObjectNode unchecked = readyStatus();
     unchecked.putArray("warnings").addObject().put("code", "haproxy-servers-unchecked");
     assertThat(headline(unchecked, ExitCode.OK)).contains("what is not checked");
     unchecked.putArray("warnings").addObject().put("code", "haproxy-hold-missing");
     assertThat(headline(unchecked, ExitCode.OK)).contains("A reload of HAProxy can move clients");
     assertThat(headline(healthyStatus(2, 0), ExitCode.OK)).contains("too small");
-    assertThat(headline(healthyStatus(3, 0), ExitCode.OK)).contains("does not report readiness");
     ObjectNode planned = readyStatus();
     addReadinessProblem(planned, 1, "http f1", "state-lost").put("deliberate", true);
     assertThat(headline(planned, ExitCode.OK)).contains("known costs");
@@ -383,18 +379,9 @@ class LayoutsTest {
     ObjectNode status = healthyStatus(3, 1);
     status.putArray("awaited").add("lb3");
 
-    assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;", "pound.cfg");
+    assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;");
   }
 
-  @Test
-  void upgradeLineMentionsPoundOnlyIfItHasSessions() {
-    ObjectNode status = healthyStatus(3, 0);
-    status.putArray("awaited").add("lb3");
-
-    assertThat(text(status, ExitCode.OK))
-        .contains("waiting for lb3; every member must be reachable")
-        .doesNotContain("pound.cfg");
-  }
 
   @Test
   void longestNamesAndLargestNumbersFitIn80Columns() {
@@ -487,7 +474,7 @@ class LayoutsTest {
     ((ArrayNode) status.path("warnings"))
         .addObject()
         .put("code", "two-nodes")
-        .put("text", "two voters");
+        .put("text", "two voters").put("advice", "Add a witness: ssyncdctl member add NAME HOST:PORT --witness");
 
     assertThat(text(status, ExitCode.OK))
         .endsWith(

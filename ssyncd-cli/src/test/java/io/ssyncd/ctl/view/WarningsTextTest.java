@@ -49,20 +49,22 @@ class WarningsTextTest {
   }
 
   @Test
-  void groupsWarningsByCodeAndAddsAdviceWhenDaemonSendsNone() throws IOException {
-    JsonNode old =
+  void groupsWarningsByCode() throws IOException {
+    JsonNode warnings =
         json(
-            "[{'code':'lag','text':'lb2'},{'code':'sink-failed','text':'x'},{'code':'lag','text':'lb3'}]");
+            "[{'code':'lag','text':'lb2','advice':'Check the load.'},"
+                + "{'code':'sink-failed','text':'x','advice':'Check the proxy.'},"
+                + "{'code':'lag','text':'lb3','advice':'Check the load.'}]");
 
-    assertThat(render(old))
+    assertThat(render(warnings))
         .isEqualTo(
             """
 
             ! lag: lb2
               + lag: lb3
-              -> Check that host's disk and load.
+              -> Check the load.
             ! sink-failed: x
-              -> Check that the proxy runs or the rules are loaded. The write is retried.
+              -> Check the proxy.
             """);
   }
 
@@ -88,11 +90,6 @@ class WarningsTextTest {
                 ResponseJson.read(
                     json(status.formatted(",'fields':{'member':'c'}")), StatusResponse.class)))
         .doesNotContain("maintenance");
-    assertThat(
-            StatusSummary.describeQuorum(
-                ResponseJson.read(json(status.formatted("")), StatusResponse.class)))
-        .as("a 1.0.0 daemon sends no fields")
-        .endsWith("1 in maintenance mode");
   }
 
   private static String render(JsonNode warnings) {

@@ -28,8 +28,8 @@ import java.util.function.Predicate;
 /**
  * Simulates a host whose Pound has one listener on port 443 with two services, one named {@code
  * web} and one unnamed. Both have the backends 10.0.0.10:8080 and 10.0.0.11:8081. A session
- * identifies its service and backend either by stable numeric labels or, as in the first release,
- * by their positions in pound.cfg.
+ * identifies its service and backend either by stable numeric labels or by their positions in
+ * pound.cfg.
  */
 public final class FakeLocalRecordView implements HostRecords {
   /** The endpoint factories of the three built-in record kinds: http, recent and nft. */

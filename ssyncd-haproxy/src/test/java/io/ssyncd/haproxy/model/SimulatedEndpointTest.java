@@ -129,11 +129,6 @@ class SimulatedEndpointTest {
                   public TableView replicatedState() {
                     return cluster.table();
                   }
-
-                  @Override
-                  public boolean allMembersSupportPoundServiceLabels() {
-                    return true;
-                  }
                 },
                 daemon.currentTimeMillis());
         sync();

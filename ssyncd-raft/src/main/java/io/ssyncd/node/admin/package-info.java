@@ -29,10 +29,7 @@
  *   <li>The stored time applies to the whole farm, table or map. After you purge one client,
  *       another client's unreplicated record is therefore replicated only when that client next
  *       uses it.
- *   <li>The time never expires once all members run 1.2.0 or later. Until then, the cluster forgets
- *       it after 4,096 further operator commands or elections.
- *   <li>A member that runs ssyncd 1.0.0 stores the times that other members record, but ignores
- *       them and records none itself.
+ *   <li>The time never expires.
  *   <li>If {@code purge} finds no matching replicated record, the cluster does not store the time
  *       of the command. A matching session that exists only in one Pound can then still be
  *       replicated later.
@@ -68,10 +65,9 @@
  * that, the oldest time applies to all tables of its record kind. Purged records thus stay purged,
  * but an unreplicated client of another table that has been idle since then counts as purged too.
  *
- * <p>In the log, a time travels in the command's request ID, which every release accepts. Snapshots
- * of 1.1.0 keep only the last 4,096 request IDs. An upgraded member writes the same snapshots until
- * all members are upgraded. The next election, command or digest comparison then switches the
- * cluster to the new format, and keeps the times of those IDs.
+ * <p>In the log, a time travels in the command's request ID. A stored snapshot may hold only the
+ * last 4,096 request IDs instead of the times. The next election, command or digest comparison then
+ * switches the cluster to the current format, and keeps the times of those IDs.
  *
  * <h2>Restoring in parts</h2>
  *

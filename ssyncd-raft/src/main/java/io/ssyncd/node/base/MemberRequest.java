@@ -11,7 +11,7 @@ import io.ssyncd.log.entry.EntryCodec;
 public enum MemberRequest {
   /**
    * One step of {@code ssyncdctl diff}; the tag is its format version. Its handler also rejects
-   * unknown requests, as it does in 1.0.0.
+   * unknown requests.
    */
   COMPARE_REPLICAS(1),
   /** Lists the entries that a proxy still has after the cluster has evicted their records. */

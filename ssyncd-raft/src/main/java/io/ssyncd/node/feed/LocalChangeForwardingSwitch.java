@@ -91,7 +91,7 @@ public final class LocalChangeForwardingSwitch {
 
   /**
    * Sets the queue through which this member forwards local records to the leader. Without a queue,
-   * the source runs only while this member replicates as the leader, as in ssyncd 1.0.0.
+   * the source runs only while this member replicates as the leader.
    */
   public void setForwardingQueue(ForwardingQueue newQueue) {
     queue = newQueue;

@@ -232,11 +232,6 @@ public final class FeedIntake implements PollingIntake {
   }
 
   @Override
-  public boolean readsLabels() {
-    return true;
-  }
-
-  @Override
   public void replaced() {
     onReplaced.run();
   }

@@ -52,11 +52,6 @@ public final class QueuedRecordImport extends RecordImport {
   }
 
   @Override
-  public boolean readsLabels() {
-    return intake.readsLabels();
-  }
-
-  @Override
   public CompletableFuture<Void> committed() {
     return ingest.whenDrained(intake);
   }

@@ -161,14 +161,7 @@ public final class ReplicaConsistencyChecker {
         known.member().reachable(),
         known.member().role() == Role.LEADER,
         status == null ? null : status.stateDigest(),
-        Math.min(maxIndex, appliedIndexOf(status)));
-  }
-
-  /**
-   * Only the index of release 1.1.0 or later is known to exclude a snapshot that is not loaded yet.
-   */
-  private static long appliedIndexOf(@Nullable MemberStatusMessage status) {
-    return status == null || status.release() == null ? 0 : status.appliedIndex();
+        status == null ? 0 : Math.min(maxIndex, status.appliedIndex()));
   }
 
   public @Nullable Warning warningIfReplicasDiffer(DigestReport report) {

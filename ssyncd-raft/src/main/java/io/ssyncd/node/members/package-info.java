@@ -3,8 +3,7 @@
  * that use these messages. Internal API. Start with {@link ClusterMemberView}.
  *
  * <p>The leader's status message also lists the backends that were enabled or disabled with {@code
- * poundctl}. Replicating that list through the Raft log would need a new entry type, and a member
- * that runs a pre-release version of ssyncd halts on an unknown type.
+ * poundctl}.
  */
 @NullMarked
 package io.ssyncd.node.members;

@@ -304,11 +304,6 @@ final class RecordForwarder implements LocalChangeForwardingSwitch.ForwardingQue
   }
 
   @Override
-  public boolean allMembersSupportPoundServiceLabels() {
-    return true;
-  }
-
-  @Override
   public boolean isForwarding() {
     return forwarding;
   }

@@ -19,9 +19,6 @@ import java.util.List;
  * <p>A request is the byte 127, followed by the records, encoded like a Raft log entry that holds a
  * batch of inserts. The batch's member name, epoch and sequence number are ignored. A response is
  * one byte: 1 if every record was merged or rejected as outdated, and 0 if the sender must retry.
- *
- * <p>ssyncd 1.0.0 rejects the request, because it reads the byte 127 as an unknown protocol
- * version.
  */
 final class RecordForwardingCodec {
 

@@ -26,9 +26,6 @@
  * <p>A restarted daemon has lost its queue and cannot tell where the VIP was, so it forwards the
  * records that were used since it was last up to date.
  *
- * <p>A leader that runs ssyncd 1.0.0 rejects forwarded records, which then stay in the follower's
- * queue.
- *
  * <h2>Deleted records</h2>
  *
  * <p>Forwarding must not bring back records that a {@code clear} or {@code purge} command deleted.

@@ -31,8 +31,7 @@ public interface PeerEndpoints {
 
   /**
    * Sends a request to a member's {@link ClusterAwareEndpoint#respond}. The response is empty if
-   * that member does not replicate the record kind. The future fails if the member times out or
-   * runs a release before 1.2.0.
+   * that member does not replicate the record kind. The future fails if the member times out.
    */
   CompletableFuture<byte[]> request(String member, byte[] request);
 }

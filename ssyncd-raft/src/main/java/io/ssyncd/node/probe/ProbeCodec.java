@@ -43,7 +43,7 @@ final class ProbeCodec {
 
   /** Returns a number that tells whether two members mean the same probe by one name. */
   static int checksum(Probe probe) {
-    // A probe without a PROXY header has the same checksum as in release 1.2.0.
+    // Members compare checksums, so the hashed text must not change.
     String header =
         probe.proxyProtocol() == Probe.ProxyProtocol.NONE ? "" : probe.proxyProtocol().name();
     return String.join(
@@ -89,7 +89,7 @@ final class ProbeCodec {
 
   /**
    * Shortens the details, so that all reports together take less than 3 KiB. The gaps of {@link
-   * ProbeCoverage} follow the reports, where release 1.2.0 ignores them.
+   * ProbeCoverage} follow the reports.
    */
   static Bytes encodeReports(List<ProbeReport> reports, List<String> gaps) {
     ByteBuffer to = ByteBuffer.allocate(MAX_MESSAGE_BYTES * 3).put((byte) reports.size());

@@ -52,7 +52,7 @@ public final class ProbeOverview {
           member.name(),
           runsProbes(member)
               ? "the member lacks this probe"
-              : "the member has no probes, is starting, or runs a release before 1.2.0");
+              : "the member has no probes, or is starting");
       MemberStatusMessage message = member.statusMessage();
       if (message != null && message.probes() != null) {
         for (String gap : ProbeCodec.decodeGaps(message.probes())) {

@@ -85,7 +85,7 @@ public final class ProbeRunner implements AutoCloseable {
   /**
    * Has a member, which may be this one, run probes once against their VIPs, all at the same time.
    * A probe is {@link ProbeResult.Outcome#NOT_RUN} if it has no VIP, or if the prober is
-   * unreachable, runs an older release, lacks the same probe or holds the VIP itself.
+   * unreachable, lacks the same probe or holds the VIP itself.
    *
    * @param timeout limits each probe, up to {@link Probe#MAX_TIMEOUT}. The future completes at most
    *     a second later.
@@ -115,10 +115,7 @@ public final class ProbeRunner implements AutoCloseable {
             : raft.ask(prober, ProbeCodec.encode(request))
                 .thenApply(response -> ProbeCodec.decodeResult(name, response));
     return runtime.completeOnTimeout(
-        result.exceptionally(
-            error ->
-                ProbeResult.notRun(
-                    name, prober + " is unreachable or runs a release before 1.2.0")),
+        result.exceptionally(error -> ProbeResult.notRun(name, prober + " is unreachable")),
         ProbeResult.notRun(name, prober + " did not report a result in time"),
         timeout.plus(REPORT_TIMEOUT));
   }

@@ -76,7 +76,6 @@ public record KeepalivedDump(List<Instance> instances, Set<Link> links, Duration
       boolean dropsPackets,
       boolean strict,
       Set<String> trackedDevices) {
-    /** The active-active example of release 1.2.0 has this flaw. */
     boolean ignoresMaintenanceFile() {
       return requestsReady && !checksMaintenanceFile;
     }

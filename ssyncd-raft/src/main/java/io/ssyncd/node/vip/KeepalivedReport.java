@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  *     the configuration is faulty. Members compare this text, so its format must not change.
  * @param uncheckedReason why keepalived's dump is unavailable, or null
  * @param running whether the member is configured for a VIP and has a running keepalived
- * @param vrrp null if keepalived is not running, or the member runs a release before 1.3.0
+ * @param vrrp null if keepalived is not running
  * @param priority the configured VRRP priority if the VIP follows the leader; 0 if it does not, or
  *     if the priority is unknown, as for a member before release 2.0.0
  */
@@ -19,7 +19,7 @@ public record KeepalivedReport(
     boolean running,
     @Nullable VrrpReport vrrp,
     int priority) {
-  /** The report of a member that does not use keepalived, or runs a release before 1.2.0. */
+  /** The report of a member that does not use keepalived. */
   public static final KeepalivedReport NONE =
       new KeepalivedReport(null, null, /* running= */ false);
 

@@ -61,9 +61,9 @@ public interface WarningType {
   }
 
   /**
-   * Returns one line of advice for the operator. An override must tolerate missing fields, because
-   * warnings from ssyncd 1.0.0 have none. The advice must not quote private data, because the
-   * status page shows the advice without a password.
+   * Returns one line of advice for the operator. An override must tolerate missing fields. The
+   * advice must not quote private data, because the status page shows the advice without a
+   * password.
    */
   default String adviceForOperator(Warning warning) {
     return definition().advice();

@@ -20,7 +20,6 @@ import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.node.warning.WarningType;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -169,23 +168,5 @@ class FaultReportTest {
 
     assertThat(all).hasSize(2);
     assertThat(WarningGroups.groupByCause(all)).containsExactly(all);
-  }
-
-  /** An older member sends no fault fields, and skips fields whose tags it does not know. */
-  @Test
-  void membersOfDifferentReleasesReadEachOthersStatusMessages() {
-    byte[] older = statusMessage(3, List.of());
-    byte[] newer = statusMessage(3, List.of(HostWarning.DISK_LOW.createWarning("Low.")));
-    byte[] asOlderMemberSeesIt = Arrays.copyOf(newer, newer.length);
-    for (int at = 1; at < newer.length; at += 3 + (newer[at + 1] << 8 | newer[at + 2] & 0xff)) {
-      if (newer[at] == 27 || newer[at] == 28) {
-        asOlderMemberSeesIt[at] = (byte) 200;
-      }
-    }
-
-    assertThat(received(older)).isEmpty();
-    assertThat(received(newer)).hasSize(1);
-    assertThat(MemberStatusCodec.decode(asOlderMemberSeesIt))
-        .isEqualTo(MemberStatusCodec.decode(older));
   }
 }

@@ -44,7 +44,6 @@ final class NftBackendComparison {
   // The following fields are guarded by this object's monitor.
   private final Map<String, GracePeriod> graceByBackend = new HashMap<>();
   private final Set<String> overdue = new TreeSet<>();
-  private String lastResponder = "";
   private boolean requestInFlight;
 
   void setPeers(PeerEndpoints peers) {
@@ -90,14 +89,10 @@ final class NftBackendComparison {
     requestInFlight = false;
     if (response == null) {
       log.debug("{} did not report its nftables backends: {}", leader, String.valueOf(error));
-      // A timeout does not revoke this leader's last response. A leader that has never responded
-      // may run a release before 1.2.0, so it counts as having none of the backends.
-      if (leader.equals(lastResponder)) {
-        return;
-      }
+      // A timeout does not revoke the last response.
+      return;
     }
-    lastResponder = leader;
-    List<String> confirmed = response == null ? List.of() : decode(response);
+    List<String> confirmed = decode(response);
     long now = System.nanoTime();
     graceByBackend.keySet().retainAll(confirmed);
     overdue.retainAll(confirmed);

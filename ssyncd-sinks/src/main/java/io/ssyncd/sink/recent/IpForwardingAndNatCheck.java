@@ -42,9 +42,8 @@ final class IpForwardingAndNatCheck implements AutoCloseable {
       parts.put("an active MASQUERADE or SNAT rule in iptables", rules.snat());
       unreadable = false;
     } catch (IOException e) {
-      // Unreadable iptables rules cause only a warning, and the member stays ready. ssyncd 1.0.0
-      // never read the rules, so a host that was set up for that release may not give ssyncd access
-      // to them.
+      // Unreadable iptables rules cause only a warning, and the member stays ready, because a host
+      // can forward traffic without giving ssyncd access to them.
       if (!unreadable) {
         log.warn(
             "The iptables rules cannot be read, so ssyncd cannot detect missing NAT rules: {}",

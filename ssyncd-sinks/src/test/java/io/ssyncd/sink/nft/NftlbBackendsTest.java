@@ -170,7 +170,7 @@ class NftlbBackendsTest {
     poll(leader, leaderSets);
     String backend = MAP + ": " + WEB2;
     assertThat(leader.respond((MAP + ": unknown\n" + backend).getBytes(UTF_8)))
-        .as("the response to a request in the format of 1.2.0")
+        .as("the format that members exchange")
         .isEqualTo(backend.getBytes(UTF_8));
     assertThat(pollStandby.call()).as("during the grace period").isEqualTo(Readiness.READY);
     Readiness unready = await().until(pollStandby, Readiness::isProblem);
@@ -190,8 +190,6 @@ class NftlbBackendsTest {
     } else {
       peers.responder = request -> CompletableFuture.failedFuture(new IOException("no response"));
       assertThat(pollStandby.call()).as("after a timeout").isEqualTo(unready);
-      peers.leader = "lb3";
-      assertThat(pollStandby.call()).as("under a leader of 1.1.0").isEqualTo(Readiness.READY);
     }
   }
 

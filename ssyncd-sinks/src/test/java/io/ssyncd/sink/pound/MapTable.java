@@ -1,5 +1,6 @@
 package io.ssyncd.sink.pound;
 
+import io.ssyncd.node.HostRecords;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Kind;
@@ -10,6 +11,7 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.OptionalLong;
@@ -50,6 +52,23 @@ final class MapTable implements TableView {
 
   Map<SessionKey, SessionRecord> asMap() {
     return Map.copyOf(records);
+  }
+
+  /** Translates stable IDs to the positions by which a Pound reports its sessions. */
+  volatile HostRecords host;
+
+  /** Returns the records as Pound would report them. A record that it cannot place is unchanged. */
+  Map<SessionKey, SessionRecord> byPosition() {
+    Map<SessionKey, SessionRecord> placed = new HashMap<>();
+    for (SessionRecord stored : records.values()) {
+      SessionRecord local = stored.key().isLabelled() ? host.here(stored).orElse(stored) : stored;
+      placed.merge(local.key(), local, (one, other) -> one.usedMs() > other.usedMs() ? one : other);
+    }
+    return placed;
+  }
+
+  @Nullable SessionRecord atPosition(SessionKey key) {
+    return byPosition().get(key);
   }
 
   /** The time in epoch milliseconds at which an operator purged or cleared each key. */

@@ -258,7 +258,7 @@ class PoundClockTest extends PoundFixture {
     awaitWithTimeout().until(() -> table.size() == 1);
     endpoint.link().connection().dump(/* prove= */ true);
 
-    assertThat(table.asMap().values()).containsExactlyInAnyOrder(fromEvent, fromDump);
+    assertThat(table.byPosition().values()).containsExactlyInAnyOrder(fromEvent, fromDump);
   }
 
   @Test
@@ -314,7 +314,7 @@ class PoundClockTest extends PoundFixture {
     commit(endpoint, session(0, 0, 1, "a", 1));
     endpoint.sink().write(WriteOrder.ofStandbySync(table, Set.of(), () -> true));
 
-    assertThat(table.asMap().values()).containsExactly(throttled);
+    assertThat(table.byPosition().values()).containsExactly(throttled);
   }
 
   @Test
@@ -394,16 +394,11 @@ class PoundClockTest extends PoundFixture {
           public TableView replicatedState() {
             return table;
           }
-
-          @Override
-          public boolean allMembersSupportPoundServiceLabels() {
-            return false;
-          }
         };
     source(endpoint).startReportingLocalChangesAsFollower(leader, nowS.get() * 1000);
   }
 
   private long lastAccessMs(String text) {
-    return ((HttpSession) table.get(httpKey(0, 0, text))).lastAccessMs();
+    return ((HttpSession) table.atPosition(httpKey(0, 0, text))).lastAccessMs();
   }
 }

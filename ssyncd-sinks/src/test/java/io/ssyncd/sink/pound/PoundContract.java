@@ -128,6 +128,7 @@ abstract class PoundContract {
 
   private PoundEndpoint startIngestingEndpoint() {
     PoundEndpoint endpoint = endpoint();
+    table.host = endpoint;
     endpoint.source().start(intake);
     awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     return endpoint;
@@ -178,10 +179,11 @@ abstract class PoundContract {
     pound.addSession(0, 1, key("other-service"), 0);
     pound.sendClientRequest(1, 0, key("by-http"));
     awaitWithTimeout().until(() -> table.size() == 3);
-    assertThat(((HttpSession) table.get(httpKey(0, 0, "before"))).backend()).isEqualTo(1);
+    assertThat(((HttpSession) table.atPosition(httpKey(0, 0, "before"))).backend()).isEqualTo(1);
     pound.deleteSession(0, 0, key("before"));
     pound.addSession(0, 0, key("stays"), 0);
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "before")) == null || table.size() == 4);
+    awaitWithTimeout()
+        .until(() -> table.atPosition(httpKey(0, 0, "before")) == null || table.size() == 4);
   }
 
   @Test
@@ -192,10 +194,10 @@ abstract class PoundContract {
     assertThat(report.applied()).isEqualTo(10_000);
     assertThat(report.complete()).isTrue();
     assertThat(report.notes()).as("such as that the tool failed").isEmpty();
-    assertThat(mirroredSessions(endpoint)).isEqualTo(table.asMap());
+    assertThat(mirroredSessions(endpoint)).isEqualTo(table.byPosition());
     endpoint.close();
     PoundEndpoint next = endpoint();
-    assertThat(mirroredSessions(next)).isEqualTo(table.asMap());
+    assertThat(mirroredSessions(next)).isEqualTo(table.byPosition());
     assertThat(pound.isAlive()).isTrue();
   }
 
@@ -217,7 +219,7 @@ abstract class PoundContract {
     Bytes address = Bytes.utf8("127.0.0.1");
     long nowS = System.currentTimeMillis() / 1000;
     table.put(new HttpSession(httpKey(0, 0, "x".repeat(127)), 1, address, (nowS - 9) * 1000));
-    Map<?, ?> lasting = table.asMap();
+    Map<?, ?> lasting = table.byPosition();
     // A session in the last 5% of its TTL would be written through the session socket.
     long remainingS = TTL / 20 + 10;
     table.put(new HttpSession(httpKey(0, 0, "old"), 1, address, (nowS - TTL + remainingS) * 1000));
@@ -283,6 +285,7 @@ abstract class PoundContract {
     assumeThat(poundctlFor(pound)).as("Pound's own tool").isPresent();
     PoundEndpoint endpoint = endpoint();
     write(endpoint);
+    table.host = endpoint;
     endpoint.source().start(intake);
     runPoundctl("-b", "0", "0", "1");
     runPoundctl("-s", "0", "1");
@@ -315,12 +318,14 @@ abstract class PoundContract {
     PoundEndpoint endpoint = endpoint();
     replicateSessions(1_000);
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
+    table.host = endpoint;
     endpoint.source().start(intake);
     pound.restartWorker();
     awaitWithTimeout().until(() -> intake.replacements.get() == 1);
     endpoint.source().stop();
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
+    table.host = endpoint;
     endpoint.source().start(intake);
     pound.sendClientRequest(0, 0, key("after"));
     awaitWithTimeout().until(() -> table.size() == 1_001);
@@ -428,7 +433,7 @@ abstract class PoundContract {
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     pound.sendClientRequest(0, 0, key("heard"));
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "heard")) != null);
     awaitImpact(endpoint, Readiness.Impact.NONE);
     assertThat(endpoint.link().status().connections()).isEqualTo(2);
   }
@@ -455,7 +460,7 @@ abstract class PoundContract {
     }
     startIngestingEndpoint();
     pound.sendClientRequest(0, 0, key("heard"));
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "heard")) != null);
     assertThat(table.size()).isEqualTo(11);
   }
 }

@@ -154,11 +154,6 @@ class PoundControlSocketTest extends PoundFixture {
               public TableView replicatedState() {
                 return table;
               }
-
-              @Override
-              public boolean allMembersSupportPoundServiceLabels() {
-                return false;
-              }
             },
             0);
     endpoint.sink().write(STANDBY_SYNC_WRITE.apply(table));

@@ -108,7 +108,9 @@ abstract class PoundFixture {
   }
 
   PoundEndpoint endpoint(PoundLinkConfig config) {
-    return closeAfterTest(new PoundEndpoint(config, Optional.of(cfg)));
+    PoundEndpoint endpoint = closeAfterTest(new PoundEndpoint(config, Optional.of(cfg)));
+    table.host = endpoint;
+    return endpoint;
   }
 
   static ConditionFactory awaitWithTimeout() {
@@ -126,6 +128,7 @@ abstract class PoundFixture {
 
   PoundEndpoint startIngest(PoundEndpoint endpoint) {
     awaitLive(endpoint);
+    table.host = endpoint;
     endpoint.source().start(intake);
     awaitWithTimeout().until(((io.ssyncd.source.pound.PoundSource) endpoint.source())::reporting);
     return endpoint;
@@ -179,7 +182,8 @@ abstract class PoundFixture {
   }
 
   void awaitReplicated(PoundSimulator pound) {
-    awaitWithTimeout().untilAsserted(() -> assertThat(table.asMap()).isEqualTo(sessionsIn(pound)));
+    awaitWithTimeout()
+        .untilAsserted(() -> assertThat(table.byPosition()).isEqualTo(sessionsIn(pound)));
   }
 
   ScopeReport write(PoundEndpoint endpoint) throws Exception {

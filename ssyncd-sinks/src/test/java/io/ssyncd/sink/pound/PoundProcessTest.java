@@ -35,7 +35,7 @@ class PoundProcessTest extends PoundFixture {
     SimulatedPoundProcess first = startPoundProcess();
     first.sendCommand("traffic 500 k");
     PoundEndpoint endpoint = startIngest();
-    awaitWithTimeout().until(() -> table.asMap().equals(first.sessions()));
+    awaitWithTimeout().until(() -> table.byPosition().equals(first.sessions()));
     first.kill();
     SimulatedPoundProcess second = startPoundProcess();
     assertThat(second.pid()).isNotEqualTo(first.pid());
@@ -47,7 +47,7 @@ class PoundProcessTest extends PoundFixture {
     ScopeReport report = write(endpoint);
     endpoint.source().start(intake);
     assertThat(report.applied()).isEqualTo(500);
-    assertThat(second.sessions()).isEqualTo(table.asMap());
+    assertThat(second.sessions()).isEqualTo(table.byPosition());
     second.sendCommand("request 0/0 after");
     awaitWithTimeout().until(() -> table.size() == 501);
     assertThat(intake.deletes).hasValue(0);
@@ -93,7 +93,7 @@ class PoundProcessTest extends PoundFixture {
     SimulatedPoundProcess second = startPoundProcess();
     awaitWithTimeout().until(() -> endpoint.link().status().live());
     assertThat(write(endpoint).applied()).isEqualTo(2_000);
-    assertThat(second.sessions()).isEqualTo(table.asMap());
+    assertThat(second.sessions()).isEqualTo(table.byPosition());
   }
 
   @Test
@@ -144,7 +144,7 @@ class PoundProcessTest extends PoundFixture {
     }
     PoundEndpoint last = startIngest();
     pound.sendCommand("request 0/0 heard");
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "heard")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "heard")) != null);
     assertThat(last.link().status().live()).isTrue();
   }
 

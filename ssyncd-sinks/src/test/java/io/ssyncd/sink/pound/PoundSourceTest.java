@@ -8,6 +8,7 @@ import io.ssyncd.pound.standin.PoundSimulator;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.source.pound.Adopt;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundSource;
@@ -84,10 +85,10 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout()
         .untilAsserted(
             () ->
-                assertThat(table.get(httpKey(0, 0, "a")))
+                assertThat(table.atPosition(httpKey(0, 0, "a")))
                     .isEqualTo(sessionsIn(pound).get(httpKey(0, 0, "a"))));
-    assertThat(table.get(httpKey(0, 0, "b"))).isEqualTo(session(0, 0, 0, "b", -5));
-    assertThat(table.get(httpKey(0, 0, "absent"))).isNotNull();
+    assertThat(table.atPosition(httpKey(0, 0, "b"))).isEqualTo(session(0, 0, 0, "b", -5));
+    assertThat(table.atPosition(httpKey(0, 0, "absent"))).isNotNull();
   }
 
   @Test
@@ -103,7 +104,7 @@ class PoundSourceTest extends PoundFixture {
       pound.routeClientRequestToBackend(0, 0, key("a"));
     }
     awaitWithTimeout().until(() -> counters(endpoint).thinned() == 14);
-    assertThat(table.get(key)).isEqualTo(first);
+    assertThat(table.atPosition(key)).isEqualTo(first);
     // Now 15 seconds have passed, which is one twentieth of the 300-second TTL, so this refresh is
     // replicated.
     nowS.incrementAndGet();
@@ -132,7 +133,7 @@ class PoundSourceTest extends PoundFixture {
     nowS.addAndGet(61);
     pound.expireSessions();
     awaitWithTimeout().until(() -> table.size() == 1);
-    assertThat(table.get(httpKey(0, 0, "a"))).isNotNull();
+    assertThat(table.atPosition(httpKey(0, 0, "a"))).isNotNull();
   }
 
   @Test
@@ -234,7 +235,7 @@ class PoundSourceTest extends PoundFixture {
     assertThat(table.size()).isEqualTo(3);
     nowS.incrementAndGet();
     ((PoundSource) endpoint.source()).expire();
-    assertThat(table.get(httpKey(0, 0, "left"))).isNull();
+    assertThat(table.atPosition(httpKey(0, 0, "left"))).isNull();
     assertThat(table.size()).isEqualTo(2);
     assertThat(counters(endpoint).expired()).isEqualTo(1);
   }
@@ -259,7 +260,7 @@ class PoundSourceTest extends PoundFixture {
 
     ((PoundSource) endpoint.source()).expire();
 
-    assertThat(table.asMap()).containsOnlyKeys(httpKey(0, 0, "idle"), recentSession.key());
+    assertThat(table.byPosition()).containsOnlyKeys(httpKey(0, 0, "idle"), recentSession.key());
   }
 
   @Test
@@ -270,7 +271,7 @@ class PoundSourceTest extends PoundFixture {
     pound.add(session(0, 0, 0, "a", 0));
     awaitWithTimeout().until(() -> table.size() == 1);
     assertThat(endpoint.link().status().late()).isEqualTo(1);
-    assertThat(table.get(httpKey(0, 0, "ghost"))).isNull();
+    assertThat(table.atPosition(httpKey(0, 0, "ghost"))).isNull();
   }
 
   @Test
@@ -285,10 +286,10 @@ class PoundSourceTest extends PoundFixture {
     pound.removeSilently(httpKey(0, 0, "k3"));
     pound.put(session(0, 0, 1, "new", 1));
     pound.dropConnections();
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "new")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "new")) != null);
     awaitWithTimeout().until(() -> counters(endpoint).held() == 1);
     nowS.addAndGet(60);
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "k3")) == null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "k3")) == null);
     assertThat(table.size()).isEqualTo(11);
     assertThat(intake.replacements).hasValue(0);
   }
@@ -306,13 +307,15 @@ class PoundSourceTest extends PoundFixture {
       pound.omittedFromDumps = Set.of(httpKey(0, 0, omitted));
       pound.createdDuringNextDump = session(0, 0, 1, "during-" + omitted, 0);
       pound.dropConnections();
-      awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "during-" + omitted)) != null);
+      awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "during-" + omitted)) != null);
     }
     awaitWithTimeout().until(() -> endpoint.link().mirror().get(httpKey(0, 0, "k3")) == null);
     awaitWithTimeout().until(() -> counters(endpoint).held() > 0);
     nowS.addAndGet(60);
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "k3")) == null);
-    assertThat(table.asMap()).hasSize(11).containsKeys(httpKey(0, 0, "k4"), httpKey(0, 0, "k5"));
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "k3")) == null);
+    assertThat(table.byPosition())
+        .hasSize(11)
+        .containsKeys(httpKey(0, 0, "k4"), httpKey(0, 0, "k5"));
   }
 
   @Test
@@ -333,13 +336,14 @@ class PoundSourceTest extends PoundFixture {
       pound.put(session(0, 0, 0, "new" + i, 1));
     }
     pound.dropConnections();
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "new49")) != null && table.size() >= 50);
+    awaitWithTimeout()
+        .until(() -> table.atPosition(httpKey(0, 0, "new49")) != null && table.size() >= 50);
     awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     assertThat(endpoint.link().mirror().size()).isEqualTo(100);
     // One of the sessions missing from the dump still exists in Pound. Its next update must be
     // replicated at once, bypassing the refresh throttle.
     pound.update(session(0, 0, 0, "gone7", 4));
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "gone7")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "gone7")) != null);
     assertThat(table.size()).isEqualTo(51);
   }
 
@@ -402,7 +406,7 @@ class PoundSourceTest extends PoundFixture {
 
     pound.deleteSession(0, 0, key("k0"));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 99);
-    assertThat(table.get(httpKey(0, 0, "k100"))).isNull();
+    assertThat(table.atPosition(httpKey(0, 0, "k100"))).isNull();
     assertThat(endpoint.source().status().warnings())
         .extracting(Warning::code)
         .contains("pound-sessions-limit");
@@ -410,7 +414,7 @@ class PoundSourceTest extends PoundFixture {
     for (int i = 1; i < 6; i++) {
       pound.deleteSession(0, 0, key("k" + i));
     }
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "k100")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "k100")) != null);
     awaitWithTimeout()
         .untilAsserted(
             () ->
@@ -501,11 +505,11 @@ class PoundSourceTest extends PoundFixture {
     pound.addSession(0, 0, key("unknown"), 0);
     pound.addSession(0, 0, key("newer"), 1);
     table.put(session(0, 0, 0, "newer", 50));
-    final HttpSession known = (HttpSession) table.get(httpKey(0, 0, "newer"));
+    final HttpSession known = (HttpSession) table.atPosition(httpKey(0, 0, "newer"));
     PoundEndpoint endpoint = startIngest(endpoint(config().withAdopt(Adopt.NEVER)));
 
     awaitWithTimeout().until(() -> endpoint.source().notAdopted() == 2);
-    assertThat(table.asMap().values()).containsExactly(known);
+    assertThat(table.byPosition().values()).containsExactly(known);
 
     endpoint.source().stop();
     endpoint.source().start(intake);
@@ -513,10 +517,10 @@ class PoundSourceTest extends PoundFixture {
     endpoint.source().resync();
     nowS.addAndGet(100);
     pound.routeClientRequestToBackend(0, 0, key("unknown"));
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "unknown")) != null);
-    assertThat(table.get(httpKey(0, 0, "newer"))).isEqualTo(known);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "unknown")) != null);
+    assertThat(table.atPosition(httpKey(0, 0, "newer"))).isEqualTo(known);
     pound.routeClientRequestToBackend(0, 0, key("newer"));
-    awaitWithTimeout().until(() -> !known.equals(table.get(httpKey(0, 0, "newer"))));
+    awaitWithTimeout().until(() -> !known.equals(table.atPosition(httpKey(0, 0, "newer"))));
     pound.routeClientRequestToBackend(0, 0, key("fresh"));
     awaitWithTimeout().until(() -> table.size() == 3);
     assertThat(endpoint.source().notAdopted()).isEqualTo(2);
@@ -531,19 +535,22 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     pound.addSession(0, 0, key("purged"), 0);
     pound.addSession(0, 0, key("used since"), 0);
-    table.dropped.put(httpKey(0, 0, "purged"), nowS.get() * 1000L);
-    table.dropped.put(httpKey(0, 0, "used since"), nowS.get() * 1000L - 60_000);
-    PoundEndpoint endpoint = startIngest();
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "used since")) != null);
+    PoundEndpoint endpoint = endpoint();
+    awaitLive(endpoint);
+    table.dropped.put(endpoint.kept(httpKey(0, 0, "purged")).orElseThrow(), nowS.get() * 1000L);
+    table.dropped.put(
+        endpoint.kept(httpKey(0, 0, "used since")).orElseThrow(), nowS.get() * 1000L - 60_000);
+    startIngest(endpoint);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "used since")) != null);
     awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
     endpoint.source().resync();
     pound.routeClientRequestToBackend(0, 0, key("fresh"));
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "fresh")) != null);
-    assertThat(table.get(httpKey(0, 0, "purged"))).isNull();
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "fresh")) != null);
+    assertThat(table.atPosition(httpKey(0, 0, "purged"))).isNull();
 
     nowS.addAndGet(100);
     pound.routeClientRequestToBackend(0, 0, key("purged"));
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "purged")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "purged")) != null);
   }
 
   @Test
@@ -554,13 +561,14 @@ class PoundSourceTest extends PoundFixture {
     pound.routeClientRequestToBackend(0, 0, key("purged"));
     awaitReplicated(pound);
 
-    table.dropped.put(purged, nowS.get() * 1000L);
-    assertThat(intake.offer(new Mutation.Delete(purged))).isTrue();
-    assertThat(endpoint.forget(List.of(purged))).isZero();
+    SessionKey stored = endpoint.kept(purged).orElseThrow();
+    table.dropped.put(stored, nowS.get() * 1000L);
+    assertThat(intake.offer(new Mutation.Delete(stored))).isTrue();
+    assertThat(endpoint.forget(List.of(stored))).isZero();
     nowS.addAndGet(1);
     pound.routeClientRequestToBackend(0, 0, key("purged"));
 
-    awaitWithTimeout().until(() -> table.get(purged) != null);
+    awaitWithTimeout().until(() -> table.atPosition(purged) != null);
   }
 
   @Test
@@ -574,7 +582,7 @@ class PoundSourceTest extends PoundFixture {
 
     awaitWithTimeout().until(() -> table.size() == 3);
     awaitWithTimeout()
-        .until(() -> ((HttpSession) table.get(httpKey(0, 0, "newer"))).backend() == 1);
+        .until(() -> ((HttpSession) table.atPosition(httpKey(0, 0, "newer"))).backend() == 1);
     assertThat(endpoint.source().notAdopted()).isZero();
   }
 }

@@ -13,6 +13,7 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.PoundSource;
 import io.ssyncd.table.TableView;
+import java.nio.file.Files;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -86,7 +87,6 @@ class StableServiceIdsTest extends PoundFixture {
   void sessionsKeepServiceAndBackendWhenPoundConfigIsReordered() throws Exception {
     Farm farm = farmWithNamedServices();
     PoundSimulator one = pound(farm);
-    intake.readsLabels = true;
     one.addSession(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
     one.addSession(0, 1, key("ben"), 0);
@@ -108,7 +108,6 @@ class StableServiceIdsTest extends PoundFixture {
   @Test
   void standbyReadinessReportsRenamedPoundService() throws Exception {
     PoundSimulator one = pound(farmWithNamedServices());
-    intake.readsLabels = true;
     one.addSession(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 1);
@@ -132,11 +131,10 @@ class StableServiceIdsTest extends PoundFixture {
     assertThat(write(standby).missing()).isEmpty();
   }
 
-  /** A session can be stored under both key formats during a rolling upgrade. */
+  /** A session is stored under both key formats until its migration ends. */
   @Test
   void writesNewerCopyOfSessionStoredUnderTwoServiceIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
-    intake.readsLabels = true;
     pound.addSession(0, 0, key("anna"), 1);
     PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> table.size() == 1);
@@ -159,7 +157,6 @@ class StableServiceIdsTest extends PoundFixture {
   @Test
   void replicatesUpdateAndExpiryOfSessionWithStableServiceId() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
-    intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
     pound.addSession(0, 0, key("anna"), 0);
     awaitWithTimeout().until(() -> table.size() == 1);
@@ -177,14 +174,13 @@ class StableServiceIdsTest extends PoundFixture {
   }
 
   @Test
-  void migratesSessionsToStableIdsWhenAllMembersSupportStableIds() throws Exception {
+  void migratesSessionsStoredByPositionToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
     pound.addSession(0, 0, key("anna"), 1);
-    PoundEndpoint endpoint = startIngest();
-    awaitReplicated(pound);
+    table.put(session(0, 0, 1, "anna", 0));
     HttpSession gone = session(0, 7, 0, "of a service that is not there", 10);
     table.put(gone);
-    intake.readsLabels = true;
+    PoundEndpoint endpoint = startIngest();
     awaitWithTimeout().until(() -> !table.asMap().containsKey(httpKey(0, 0, "anna")));
     assertThat(replicatedSessions()).hasSize(2).containsEntry(gone.key(), gone);
     assertThat(endpoint.part(replicatedSession("anna").key()).text("serviceName")).isEqualTo("web");
@@ -196,7 +192,6 @@ class StableServiceIdsTest extends PoundFixture {
   @Test
   void convertsBetweenPositionalAndStableServiceIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
-    intake.readsLabels = true;
     PoundEndpoint endpoint = startIngest();
     pound.addSession(0, 1, key("ben"), 1);
     awaitWithTimeout().until(() -> table.size() == 1);
@@ -232,17 +227,26 @@ class StableServiceIdsTest extends PoundFixture {
         .hasValueSatisfying(local -> assertThat(((HttpSession) local).backend()).isEqualTo(1));
   }
 
+  /** Starts an endpoint that keys sessions by position, because it finds no pound.cfg yet. */
+  private PoundEndpoint startWithoutConfig(Intake to) throws Exception {
+    Files.delete(cfg);
+    PoundEndpoint endpoint = endpoint();
+    awaitWithTimeout().until(() -> endpoint.link().mirror().size() > 0);
+    endpoint.source().start(to);
+    return endpoint;
+  }
+
   @Test
   void delayedDeletionIsStillReplicatedAfterSwitchToStableIds() throws Exception {
     PoundSimulator pound = pound(farmWithNamedServices());
-    PoundEndpoint endpoint = startIngest();
     pound.addSession(0, 0, key("anna"), 1);
     pound.addSession(0, 0, key("ben"), 1);
+    PoundEndpoint endpoint = startWithoutConfig(intake);
     awaitReplicated(pound);
     pound.deleteSession(0, 0, key("anna"));
     awaitWithTimeout().until(() -> ((PoundSource) endpoint.source()).counters().held() == 1);
 
-    intake.readsLabels = true;
+    write(farmWithNamedServices());
     awaitWithTimeout()
         .until(() -> replicatedSessions().keySet().stream().allMatch(HttpKey::isLabelled));
     assertThat(table.size()).isEqualTo(2);
@@ -258,18 +262,20 @@ class StableServiceIdsTest extends PoundFixture {
     pound.addSession(0, 0, key("anna"), 1);
     table.put(session(0, 0, 1, "anna", 100));
     InFlightBatchIntake log = new InFlightBatchIntake(table);
-    PoundEndpoint endpoint = endpoint();
-    awaitLive(endpoint);
-    endpoint.source().start(log);
+    startWithoutConfig(log);
     // Starting the source and completing Pound's first session dump each trigger a resync. The
     // uncommitted refresh may therefore be queued twice, so do not wait for an exact count.
     awaitWithTimeout().until(() -> !log.pending.isEmpty());
 
-    log.readsLabels = true;
-    awaitWithTimeout().until(() -> log.resyncFinished);
-    log.commit();
-    assertThat(replicatedSession("anna").key().isLabelled()).isTrue();
-    assertThat(replicatedSession("anna").lastAccessMs()).isEqualTo(nowS.get() * 1000);
+    write(farmWithNamedServices());
+    awaitWithTimeout().until(() -> log.deleted);
+    awaitWithTimeout()
+        .untilAsserted(
+            () -> {
+              log.commit();
+              assertThat(replicatedSession("anna").key().isLabelled()).isTrue();
+              assertThat(replicatedSession("anna").lastAccessMs()).isEqualTo(nowS.get() * 1000);
+            });
   }
 
   /**
@@ -279,26 +285,19 @@ class StableServiceIdsTest extends PoundFixture {
   private static final class InFlightBatchIntake implements Intake {
     final MapTable table;
     final List<Mutation> pending = new CopyOnWriteArrayList<>();
-    volatile boolean readsLabels;
-    private volatile boolean deleted;
-
-    /**
-     * Whether the source has finished the resync that queued a deletion. Set when the source next
-     * queries label support.
-     */
-    volatile boolean resyncFinished;
+    volatile boolean deleted;
 
     InFlightBatchIntake(MapTable table) {
       this.table = table;
     }
 
-    void commit() {
+    synchronized void commit() {
       pending.forEach(table::apply);
       pending.clear();
     }
 
     @Override
-    public boolean offer(Mutation mutation) {
+    public synchronized boolean offer(Mutation mutation) {
       if (mutation instanceof Mutation.Delete) {
         commit();
         deleted = true;
@@ -310,12 +309,6 @@ class StableServiceIdsTest extends PoundFixture {
     @Override
     public TableView table() {
       return table;
-    }
-
-    @Override
-    public boolean readsLabels() {
-      resyncFinished = deleted;
-      return readsLabels;
     }
 
     @Override
@@ -334,11 +327,6 @@ class StableServiceIdsTest extends PoundFixture {
               ? put.session().key()
               : ((Mutation.Delete) mutation).key();
       pending.put(key, mutation);
-      return true;
-    }
-
-    @Override
-    public boolean readsLabels() {
       return true;
     }
 

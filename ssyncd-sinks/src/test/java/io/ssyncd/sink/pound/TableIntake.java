@@ -17,7 +17,6 @@ final class TableIntake implements Intake {
   final AtomicLong refusals = new AtomicLong();
   final AtomicInteger replacements = new AtomicInteger();
   volatile boolean full;
-  volatile boolean readsLabels;
 
   TableIntake(MapTable table) {
     this.table = table;
@@ -37,11 +36,6 @@ final class TableIntake implements Intake {
   @Override
   public TableView table() {
     return table;
-  }
-
-  @Override
-  public boolean readsLabels() {
-    return readsLabels;
   }
 
   @Override

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * (labels). The conversion uses this host's pound.cfg.
  *
  * <p>A key keeps its positions if that file has no matching service. It also keeps them if the
- * cluster stored the session before all members supported stable IDs.
+ * cluster already stores the session by position.
  */
 final class LegacySessionKeyConverter {
   private final Intake intake;
@@ -29,9 +29,6 @@ final class LegacySessionKeyConverter {
    * master.
    */
   SessionKey toReplicatedKey(SessionKey fromMaster) {
-    if (!intake.readsLabels()) {
-      return fromMaster;
-    }
     SessionKey labelled = localRecords.kept(fromMaster).orElse(fromMaster);
     boolean storedByPosition =
         intake.table().get(labelled) == null && intake.table().get(fromMaster) != null;

@@ -9,8 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Converts Pound's session keys, which identify a service by its position in pound.cfg, to the keys
  * of replicated sessions. Replicated keys normally identify the service by a stable ID (label)
- * instead. They keep the positions while any member runs a release without stable IDs, or if the
- * farm's configuration is unknown.
+ * instead. They keep the positions if the farm's configuration is unknown.
  */
 sealed interface PoundKeyScheme {
   /**
@@ -67,8 +66,7 @@ sealed interface PoundKeyScheme {
     public @Nullable HttpSession findReplicatedSession(TableView table, HttpKey positions) {
       HttpSession replicated = (HttpSession) farm.labelled(positions).map(table::get).orElse(null);
       if (replicated == null) {
-        // Fall back to a session that was stored by its pound.cfg position before the cluster
-        // supported stable IDs.
+        // Fall back to a session that is stored by its pound.cfg position.
         HttpSession old = (HttpSession) table.get(positions);
         return old == null ? null : farm.place(old).session();
       }

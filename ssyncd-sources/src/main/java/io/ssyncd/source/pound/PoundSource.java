@@ -123,8 +123,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void startReportingLocalChangesAsFollower(StandbyIntake to, long sinceMs) {
     StandbyPoundSessionCollector next =
-        new StandbyPoundSessionCollector(
-            link, to, sinceMs, selectKeyScheme(to.allMembersSupportPoundServiceLabels()), created);
+        new StandbyPoundSessionCollector(link, to, sinceMs, selectKeyScheme(), created);
     boolean looksFurtherBack;
     synchronized (lock) {
       resetPublishing(null);
@@ -163,22 +162,12 @@ public final class PoundSource implements SessionSource {
     return local;
   }
 
-  /**
-   * Chooses again how the session keys that this standby submits identify a Pound service: by a
-   * stable ID, or by the service's position in pound.cfg. The choice depends on whether all members
-   * support stable IDs. Runs on the worker thread, because the socket reader thread must not query
-   * the cluster's state.
-   */
+  /** Makes a standby's session keys follow the configuration that Pound has loaded. */
   private void refreshSessionKeySchemeOnStandby() {
-    StandbyPoundSessionCollector current;
+    PoundKeyScheme now = selectKeyScheme();
     synchronized (lock) {
-      current = standby;
-    }
-    if (current != null) {
-      PoundKeyScheme now =
-          selectKeyScheme(current.standbyIngestQueue().allMembersSupportPoundServiceLabels());
-      synchronized (lock) {
-        current.setKeyScheme(now);
+      if (standby != null) {
+        standby.setKeyScheme(now);
       }
     }
   }
@@ -246,24 +235,15 @@ public final class PoundSource implements SessionSource {
 
   /**
    * Chooses how replicated sessions identify their service: by a stable ID, or by its position in
-   * pound.cfg. Positions are used if some member does not support stable IDs, or if the
-   * configuration that Pound loaded is unknown.
+   * pound.cfg. Positions are used only if the configuration that Pound loaded is unknown.
    *
    * <p>Positions work only if pound.cfg has the same order on all members. A member with a
    * different order rejects a session, because the backend at the session's position does not have
    * the address stored in the session.
    */
   private PoundKeyScheme selectKeyScheme() {
-    Intake to;
-    synchronized (lock) {
-      to = intake;
-    }
-    return selectKeyScheme(to != null && to.readsLabels());
-  }
-
-  private PoundKeyScheme selectKeyScheme(boolean allMembersSupportStableIds) {
     PoundFarm running = link.farm().running();
-    return running == null || !allMembersSupportStableIds
+    return running == null
         ? new PoundKeyScheme.PositionBasedKeyScheme()
         : new PoundKeyScheme.StableIdKeyScheme(running);
   }
@@ -439,8 +419,8 @@ public final class PoundSource implements SessionSource {
   /**
    * Compares all of Pound's sessions with the replicated state again if the format of session keys
    * has changed. Keys identify a service either by its position in pound.cfg, or by an ID that
-   * survives reordering of that file. ssyncd switches to IDs once all members support them and it
-   * knows which configuration Pound has loaded.
+   * survives reordering of that file. ssyncd switches to IDs once it knows which configuration
+   * Pound has loaded.
    */
   private void resyncIfSessionKeyFormatChanged() {
     PoundKeyScheme now = selectKeyScheme();

@@ -41,10 +41,6 @@ final class StandbyPoundSessionCollector {
     this.created = created;
   }
 
-  StandbyIntake standbyIngestQueue() {
-    return intake;
-  }
-
   void setKeyScheme(PoundKeyScheme newKeyScheme) {
     keyScheme = newKeyScheme;
   }

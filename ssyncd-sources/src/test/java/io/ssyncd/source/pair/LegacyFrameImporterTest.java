@@ -36,6 +36,7 @@ class LegacyFrameImporterTest {
   private final AtomicLong now = new AtomicLong(T0);
   private final InMemoryReplicatedState cluster = new InMemoryReplicatedState();
   private @Nullable FarmConfig config;
+  private boolean knowsLabels;
   private LegacyFrameImporter importer;
 
   @BeforeEach
@@ -79,10 +80,10 @@ class LegacyFrameImporterTest {
   }
 
   /** Translates positional IDs to labels (stable IDs) for service 0 only. */
-  private static final class Labels implements HostRecords {
+  private final class Labels implements HostRecords {
     @Override
     public Optional<SessionKey> kept(SessionKey here) {
-      return here instanceof HttpKey key && key.service() == 0
+      return knowsLabels && here instanceof HttpKey key && key.service() == 0
           ? Optional.of(new HttpKey(key.farm(), 0x8000_0050L, 0xaaaa_aaaaL, key.key()))
           : Optional.empty();
     }
@@ -106,10 +107,10 @@ class LegacyFrameImporterTest {
    * those sessions were not throttled.
    */
   @Test
-  void usesStableServiceIdsOnceAllMembersSupportThem() throws Exception {
+  void usesStableServiceIdsExceptForSessionsStoredByPosition() throws Exception {
     config = farm(2, 1);
     receiveSession(0, "before", T0);
-    cluster.enableStableServiceAndBackendIds();
+    knowsLabels = true;
     receiveSession(0, "a", T0);
     receiveSession(0, "b", T0);
     receiveSession(1, "unknown", T0);

@@ -32,11 +32,6 @@ class StandbyPoundSessionCollectorTest {
         public TableView replicatedState() {
           return new InMemoryReplicatedState().table();
         }
-
-        @Override
-        public boolean allMembersSupportPoundServiceLabels() {
-          return false;
-        }
       };
 
   private static HttpSession session(String key, long usedMs) {

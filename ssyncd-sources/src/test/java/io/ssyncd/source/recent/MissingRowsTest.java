@@ -85,11 +85,6 @@ class MissingRowsTest extends RecentSourceFixture {
           public TableView replicatedState() {
             return intake.table();
           }
-
-          @Override
-          public boolean allMembersSupportPoundServiceLabels() {
-            return true;
-          }
         },
         0);
     awaitTwoPolls();

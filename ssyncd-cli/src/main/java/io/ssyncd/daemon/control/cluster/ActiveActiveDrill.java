@@ -88,7 +88,7 @@ final class ActiveActiveDrill {
                 text,
                 end.leader(),
                 rows));
-    // Earlier releases send the fields of an active-active drill in this order.
+    // Release 1.3.0 sends the fields of an active-active drill in this order.
     json.path("standbys").forEach(row -> moveToEnd((ObjectNode) row, "result", "why"));
     moveToEnd(json, "result", "text", "serving", "notCovered");
     reply.sendResult(failure.isEmpty() ? ExitCode.OK : ExitCode.DEGRADED, json);

@@ -47,7 +47,7 @@ public final class WriteHandler implements ControlHandler {
 
   /**
    * Parses a {@code write} request. If the request field {@code all} is true, the write covers
-   * every record kind configured in this daemon, even kinds that an older ssyncdctl does not know.
+   * every record kind configured in this daemon.
    */
   private static WriteRequest parseRequest(
       ObjectNode request, ConfiguredRecordKinds configuredKinds) {
