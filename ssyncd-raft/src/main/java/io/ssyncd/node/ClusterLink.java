@@ -54,6 +54,16 @@ public interface ClusterLink {
   /** Returns all members, including the local one, sorted by name. */
   List<Member> members();
 
+  /**
+   * Returns whether the member is rejected because its release is too old. A service with its own
+   * connections must refuse that member's requests.
+   *
+   * @hidden
+   */
+  default boolean isOutdated(String member) {
+    return false;
+  }
+
   /** Returns a member's host name or IP address, or empty if there is no such member. */
   Optional<String> host(String member);
 

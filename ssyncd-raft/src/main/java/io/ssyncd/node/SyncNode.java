@@ -172,13 +172,14 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Opens the data directory and joins the cluster, without waiting for a leader.
    *
-   * @throws LogRefusedException if the data directory or network address is unusable, or the
-   *     cluster rejects this member
+   * @throws LogRefusedException if the data directory or network address is unusable, the cluster
+   *     rejects this member, or another member's release is too old
    */
   public void start() throws LogRefusedException {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("This SyncNode has already been started.");
     }
+    raft.refuseOutdatedMembers();
     List<EndpointFactory> factories = endpoints;
     MemberContext context = openContext(factories);
     NodeComponents created =

@@ -15,6 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,6 +28,7 @@ public final class DataClient implements AutoCloseable {
   private static final int MAX_RESPONSE_BYTES = 8 << 20;
 
   private final String member;
+  private final BooleanSupplier isOutdated;
   private final RouteFinder routes;
   private final DataTls tls;
   private final Set<Socket> open = ConcurrentHashMap.newKeySet();
@@ -51,8 +53,9 @@ public final class DataClient implements AutoCloseable {
     T read(InputStream response) throws IOException;
   }
 
-  DataClient(String member, RouteFinder routes, DataTls tls) {
+  DataClient(String member, BooleanSupplier isOutdated, RouteFinder routes, DataTls tls) {
     this.member = member;
+    this.isOutdated = isOutdated;
     this.routes = routes;
     this.tls = tls;
   }
@@ -84,6 +87,9 @@ public final class DataClient implements AutoCloseable {
    */
   public <T> T sendRequest(byte[] request, Duration readTimeout, ResponseReader<T> reader)
       throws IOException {
+    if (isOutdated.getAsBoolean()) {
+      throw DataPort.outdated(member);
+    }
     Route known = route;
     Route current = known == null ? routes.find() : known;
     route = current;

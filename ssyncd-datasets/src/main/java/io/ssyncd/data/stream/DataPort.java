@@ -129,6 +129,7 @@ public final class DataPort {
       throws IOException {
     return new DataClient(
         member,
+        () -> link.isOutdated(member),
         () -> {
           String host =
               link.host(member)
@@ -138,6 +139,10 @@ public final class DataPort {
               sourceAddressFor(link, target), new InetSocketAddress(target, itsPort.getAsInt()));
         },
         tls());
+  }
+
+  static IOException outdated(String member) {
+    return new IOException(member + " must be upgraded, because its release is too old");
   }
 
   /** Returns a handler for the services that accept the address, or empty if none does. */
@@ -163,6 +168,9 @@ public final class DataPort {
           if (!accepting.containsKey(code)) {
             throw new IOException(
                 "the member does not accept this request from " + address.getHostAddress());
+          }
+          if (service.link().isOutdated(member)) {
+            throw outdated(member);
           }
           service.handler().handle(member, request, to);
         });

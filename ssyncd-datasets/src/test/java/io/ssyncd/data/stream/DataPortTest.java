@@ -94,6 +94,17 @@ class DataPortTest {
   }
 
   @Test
+  void neitherServesNorAsksAMemberWhoseReleaseIsTooOld() {
+    Map<String, String> hosts = Map.of("a", "127.0.0.1", "b", "127.0.0.2");
+    LogConfig client = config("a", "127.0.0.1");
+    LogConfig server = config("b", "127.0.0.1");
+    assertThatThrownBy(() -> fetch(client, server, new CommittedHosts(hosts, "a")))
+        .hasMessage("b: a must be upgraded, because its release is too old");
+    assertThatThrownBy(() -> fetch(client, server, new CommittedHosts(hosts, "b")))
+        .hasMessage("b must be upgraded, because its release is too old");
+  }
+
+  @Test
   void addressThatOneServiceAcceptsGivesNoAccessToTheOther() throws IOException {
     ClusterLink link = new CommittedHosts(Map.of("a", "127.0.0.1", "b", "127.0.0.2"));
     DataPort server = port(config("b", "127.0.0.1"));
@@ -140,7 +151,16 @@ class DataPortTest {
   }
 
   /** Provides only the member list, which is all that connections need. */
-  private record CommittedHosts(Map<String, String> hosts) implements ClusterLink {
+  private record CommittedHosts(Map<String, String> hosts, String outdated) implements ClusterLink {
+    CommittedHosts(Map<String, String> hosts) {
+      this(hosts, "");
+    }
+
+    @Override
+    public boolean isOutdated(String member) {
+      return member.equals(outdated);
+    }
+
     @Override
     public List<Member> members() {
       return hosts.keySet().stream()

@@ -71,6 +71,7 @@ class DataStreamTest {
   private static DataClient client(IntSupplier port, String expected, String ca) {
     return new DataClient(
         expected,
+        () -> false,
         () -> new DataClient.Route(ANY, new InetSocketAddress(ANY.getAddress(), port.getAsInt())),
         tls(ca));
   }

@@ -60,12 +60,15 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Implements the replicated log on Atomix Raft 3.1.12. Other classes in this package enforce the
  * Raft guarantees that Atomix does not, and each documents the defect that it works around.
  */
 public final class AtomixLog implements ReplicatedLog {
+  private static final Logger log = LoggerFactory.getLogger(AtomixLog.class);
   private static final Duration CLOSE_TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
   private static final LogStatus NOT_STARTED =
@@ -78,6 +81,7 @@ public final class AtomixLog implements ReplicatedLog {
   private final NetworkFaultInjector partitionFilter;
   private final LogSyncer.@Nullable FsyncTarget disk;
   private final AtomicBoolean startCalled = new AtomicBoolean();
+  private volatile boolean membersChecked;
   private volatile @Nullable LocalRaftMember localMember;
   private volatile @Nullable InitialState backup;
   private volatile byte[] statusMessage = new byte[0];
@@ -142,11 +146,43 @@ public final class AtomixLog implements ReplicatedLog {
         .orElse(0L);
   }
 
+  /**
+   * @hidden
+   */
+  @Override
+  public void refuseOutdatedMembers() throws LogRefusedException {
+    if (membersChecked || FirstStartCheck.hasPassed(config)) {
+      return;
+    }
+    Map<String, LogConfig.MemberAddress> members = new HashMap<>(config.members());
+    try {
+      members.putAll(knownMembers(config.directory()));
+    } catch (UncheckedIOException e) {
+      log.debug("The stored member list is unreadable, which the start will report.", e);
+    }
+    if (members.size() > 1) {
+      Transport transport = createTransport();
+      transport.setMembers(toEndpoints(members));
+      FirstStartCheck.run(config, transport);
+    }
+    membersChecked = true;
+  }
+
+  /**
+   * @hidden
+   */
+  @Override
+  public boolean isOutdated(String other) {
+    LocalRaftMember member = localMember;
+    return member != null && member.isOutdated(other);
+  }
+
   @Override
   public void start(StateMachine machine, LogListener listener) throws LogRefusedException {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
+    refuseOutdatedMembers();
     refuseSecondClusterAfterRecovery();
     LocalRaftMember member = openMember(machine, listener);
     member.peers.setLocalStatusMessage(statusMessage);
@@ -545,6 +581,7 @@ public final class AtomixLog implements ReplicatedLog {
     BackupInstaller.discardInterruptedRestore(config.directory());
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
     requireFreeSpace(space);
+    FirstStartCheck.recordPassed(config);
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
     try {
       long last = files.verifyAndRecoverLog(ledgers);
@@ -617,35 +654,10 @@ public final class AtomixLog implements ReplicatedLog {
   }
 
   private Transport startTransport() throws LogRefusedException {
-    Map<String, TransportIdentity.MemberEndpoint> members = new HashMap<>();
-    config
-        .members()
-        .forEach(
-            (name, address) ->
-                members.put(
-                    name, new TransportIdentity.MemberEndpoint(address.host(), address.port())));
     try {
-      TransportIdentity identity =
-          new TransportIdentity(
-              config.cluster(),
-              config.member(),
-              members,
-              config
-                  .listen()
-                  .map(at -> new TransportIdentity.MemberEndpoint(at.host(), at.port()))
-                  .orElse(null),
-              config.audience());
-      Transport transport = createTransport(identity);
+      Transport transport = createTransport();
       transport.start();
       return transport;
-    } catch (CredentialsException e) {
-      throw new LogRefusedException(
-          config
-                  .audience()
-                  .choose("cluster.tls." + e.part().word(), "Cannot use the directory in tls(...)")
-              + ": "
-              + e.getMessage(),
-          e);
     } catch (IOException | IllegalArgumentException e) {
       boolean mayNeedListen = config.listen().isEmpty() && e instanceof BindException;
       throw new LogRefusedException(
@@ -662,6 +674,41 @@ public final class AtomixLog implements ReplicatedLog {
                   : ""),
           e);
     }
+  }
+
+  private Transport createTransport() throws LogRefusedException {
+    Map<String, TransportIdentity.MemberEndpoint> members = toEndpoints(config.members());
+    try {
+      return createTransport(
+          new TransportIdentity(
+              config.cluster(),
+              config.member(),
+              members,
+              config
+                  .listen()
+                  .map(at -> new TransportIdentity.MemberEndpoint(at.host(), at.port()))
+                  .orElse(null),
+              config.audience()));
+    } catch (CredentialsException e) {
+      throw new LogRefusedException(
+          config
+                  .audience()
+                  .choose("cluster.tls." + e.part().word(), "Cannot use the directory in tls(...)")
+              + ": "
+              + e.getMessage(),
+          e);
+    } catch (IllegalArgumentException e) {
+      throw new LogRefusedException("Cannot start: " + e.getMessage() + ".", e);
+    }
+  }
+
+  private static Map<String, TransportIdentity.MemberEndpoint> toEndpoints(
+      Map<String, LogConfig.MemberAddress> members) {
+    Map<String, TransportIdentity.MemberEndpoint> endpoints = new HashMap<>();
+    members.forEach(
+        (name, at) ->
+            endpoints.put(name, new TransportIdentity.MemberEndpoint(at.host(), at.port())));
+    return endpoints;
   }
 
   private Transport createTransport(TransportIdentity identity) throws CredentialsException {

@@ -203,6 +203,10 @@ final class LocalRaftMember {
     return membership.memberList().contains(name);
   }
 
+  boolean isOutdated(String name) {
+    return transport.isOutdated(name);
+  }
+
   private void onRaftStateChanged(RaftRoleLeaderAndTerm raftState) {
     lastView = raftState;
     proposals.pipeline.onLeaderChanged();

@@ -41,6 +41,7 @@ public record FaultReport(List<Fault> listed, int total) {
       Set.of(
           ClusterWarning.NO_QUORUM,
           ClusterWarning.CLUSTER_DIFFERS,
+          ClusterWarning.RELEASE_TOO_OLD,
           ClusterWarning.DIGEST_DIFFERS,
           ClusterWarning.RESTORE_UNFINISHED,
           ClusterWarning.CLOCK_OFFSET,

@@ -269,6 +269,11 @@ public final class ClusterServiceRegistry {
     }
 
     @Override
+    public boolean isOutdated(String member) {
+      return raft.isOutdated(member);
+    }
+
+    @Override
     public Optional<String> host(String member) {
       return raft.members().stream()
           .filter(each -> each.name().equals(member))

@@ -55,6 +55,15 @@ public enum ClusterWarning implements WarningType {
           + " a member that formed a cluster alone, also raise it while other hosts keep connecting"
           + " like members.",
       "See [Choose one of two histories](../operations/backup.md#choose-one-of-two-histories)."),
+  RELEASE_TOO_OLD(
+      Severity.DEGRADED,
+      WarningPrivacy.PUBLIC,
+      "A member's release is too old for this cluster",
+      "Upgrade that member, and keep its data directory.",
+      "The members that the message names run a release before 1.3.0. This member exchanges nothing"
+          + " with them, so they count as unreachable.",
+      "Stop those members, and [upgrade](../operations/upgrade.md#from-a-release-before-130) them."
+          + " Keep their data directories."),
   BACKUP_IGNORED(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

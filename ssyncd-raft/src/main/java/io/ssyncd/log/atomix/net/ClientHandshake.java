@@ -30,8 +30,10 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     /**
      * Called when the handshake succeeds. The listener must add the handlers for the frames that
      * follow.
+     *
+     * @param level see {@link HandshakeResponse#level}
      */
-    void onAccepted(Channel channel);
+    void onAccepted(Channel channel, int level);
 
     /** Called when this member aborts the handshake, with a reason for the operator. */
     void onFailed(String reason);
@@ -210,7 +212,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
       return;
     }
     done = true;
-    end.onAccepted(context.channel());
+    end.onAccepted(context.channel(), handshakeResponse.level());
     context.pipeline().remove("split");
     context.pipeline().remove(this);
   }

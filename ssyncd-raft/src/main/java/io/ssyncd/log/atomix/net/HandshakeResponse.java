@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.net;
 
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
+import io.ssyncd.log.format.ProtocolLevel;
 
 /**
  * The response to a {@link HandshakeRequest}. The encoding has these fields:
@@ -12,25 +13,27 @@ import io.netty.buffer.ByteBufAllocator;
  *   <li>the format version (1 byte)
  *   <li>the code (1 byte)
  *   <li>the text, with a one-byte length prefix
+ *   <li>the responder's protocol level (1 byte), from level 6 on and only if it accepts
  * </ul>
  *
  * @param code 0 if accepted, 1 if rejected, 2 if the requester is not a member, or 3 if the
  *     requester's cluster no longer exists
  * @param text the reason for a rejection, for the operator
+ * @param level the responder's {@link ProtocolLevel}, or 0 if it reports none
  */
-record HandshakeResponse(int code, String text) {
-  static final HandshakeResponse OK = new HandshakeResponse(0, "");
+record HandshakeResponse(int code, String text, int level) {
+  static final HandshakeResponse OK = new HandshakeResponse(0, "", ProtocolLevel.CURRENT);
 
   static HandshakeResponse rejection(String reason) {
-    return new HandshakeResponse(1, reason);
+    return new HandshakeResponse(1, reason, 0);
   }
 
   static HandshakeResponse notAMemberRejection(String reason) {
-    return new HandshakeResponse(2, reason);
+    return new HandshakeResponse(2, reason, 0);
   }
 
   static HandshakeResponse clusterDissolvedRejection(String reason) {
-    return new HandshakeResponse(3, reason);
+    return new HandshakeResponse(3, reason, 0);
   }
 
   /**
@@ -55,6 +58,9 @@ record HandshakeResponse(int code, String text) {
         .writeByte(HandshakeRequest.VERSION)
         .writeByte(code);
     HandshakeRequest.writeText(out, text);
+    if (level > 0) {
+      out.writeByte(level);
+    }
     return out.setShort(0, out.writerIndex() - 2);
   }
 
@@ -63,6 +69,9 @@ record HandshakeResponse(int code, String text) {
     if (!in.isReadable()) {
       throw new IllegalArgumentException("the handshake response has no result code");
     }
-    return new HandshakeResponse(in.readUnsignedByte(), HandshakeRequest.readText(in));
+    return new HandshakeResponse(
+        in.readUnsignedByte(),
+        HandshakeRequest.readText(in),
+        in.isReadable() ? in.readUnsignedByte() : 0);
   }
 }

@@ -14,6 +14,7 @@ import java.security.cert.CertificateException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -34,6 +35,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private final TransportIdentity identity;
   private final MemberAddressBook addressBook;
   private final PeerAddressAllowlist allowlist;
+  private final Predicate<String> isOutdated;
   private final Function<String, @Nullable TransportRequestHandler> handlers;
   private final NetworkFaultInjector partitionFilter;
   private final TransportCounters counters;
@@ -50,6 +52,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       TransportIdentity identity,
       MemberAddressBook addressBook,
       PeerAddressAllowlist allowlist,
+      Predicate<String> isOutdated,
       Function<String, @Nullable TransportRequestHandler> handlers,
       NetworkFaultInjector partitionFilter,
       TransportCounters counters,
@@ -60,6 +63,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     this.identity = identity;
     this.addressBook = addressBook;
     this.allowlist = allowlist;
+    this.isOutdated = isOutdated;
     this.handlers = handlers;
     this.partitionFilter = partitionFilter;
     this.counters = counters;
@@ -267,7 +271,14 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
               + ", but its certificate is for "
               + certifiedName);
     }
-    return null;
+    return isOutdated.test(handshake.from())
+        ? HandshakeResponse.rejection(outdatedMessage(handshake.from()))
+        : null;
+  }
+
+  private String outdatedMessage(String peer) {
+    return "%s must be upgraded, because %s rejects releases before 1.3.0"
+        .formatted(peer, identity.self());
   }
 
   private static String notAMemberMessage(String peer) {
@@ -284,6 +295,10 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     if (!addressBook.contains(peer)) {
       // The peer was removed while it was connected. It receives the reason when it reconnects.
       logAndClose(context, peer + " is no longer a member of this cluster");
+      return;
+    }
+    if (isOutdated.test(peer)) {
+      logAndClose(context, outdatedMessage(peer));
       return;
     }
     long delay = partitionFilter.simulatedMessageDelayMillis(peer, identity.self());

@@ -8,6 +8,7 @@ import io.netty.channel.ChannelInitializer;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.concurrent.DeadlineTimer;
+import io.ssyncd.log.format.ProtocolLevel;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -23,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -64,17 +66,22 @@ final class OutboundConnection {
   private final NetworkFaultInjector partitionFilter;
   private final TransportCounters counters;
   private final PeerAuthentication authentication;
+  private final UnaryOperator<String> toWire;
   private final @Nullable Tls tls;
   private final PendingRequests pending;
   private final DeadlineTimer timeoutTimer;
 
   private volatile boolean blockedByLoopback;
 
+  /** Whether the latest connection attempt found a release that this one cannot work with. */
+  private volatile boolean outdated;
+
   private final Object lock = new Object();
   private @Nullable Channel channel;
   private @Nullable MemberEndpoint channelRoute;
   private boolean ready;
   private boolean connecting;
+  private CompletableFuture<Void> attemptEnded = CompletableFuture.completedFuture(null);
   private boolean closed;
   private long lastAttemptNanos = System.nanoTime() - RECONNECT_DELAY_NANOS;
   private String lastFailure = "no connection has been made yet";
@@ -93,7 +100,9 @@ final class OutboundConnection {
       ListeningSocket listeningSocket,
       NetworkFaultInjector partitionFilter,
       TransportCounters counters,
-      PeerAuthentication authentication) {
+      PeerAuthentication authentication,
+      UnaryOperator<String> toWire) {
+    this.toWire = toWire;
     this.identity = identity;
     this.addressBook = addressBook;
     this.rejections = rejections;
@@ -109,7 +118,7 @@ final class OutboundConnection {
   }
 
   CompletableFuture<byte[]> sendRequest(String subject, byte[] payload, Duration timeout) {
-    TransportFrame frame = TransportFrame.request(pending.nextId(), subject, payload);
+    TransportFrame frame = TransportFrame.request(pending.nextId(), toWire.apply(subject), payload);
     if (frame.size() > TransportFrame.MAX_BYTES) {
       return CompletableFuture.failedFuture(
           new IllegalArgumentException(
@@ -159,12 +168,28 @@ final class OutboundConnection {
     lastAttemptNanos = now;
     attemptTlsGeneration = certificateReloadCount();
     try {
-      bootstrap.config().group().execute(new ConnectAttempt(routes)::tryNextRoute);
+      ConnectAttempt attempt = new ConnectAttempt(routes);
+      bootstrap.config().group().execute(attempt::tryNextRoute);
+      attemptEnded = attempt.ended;
       return true;
     } catch (RejectedExecutionException e) {
       connecting = false;
       return false;
     }
+  }
+
+  /** Tries to connect, and completes when the attempt has succeeded or failed. */
+  CompletableFuture<Void> connect() {
+    synchronized (lock) {
+      if (!ready) {
+        tryStartConnect(System.nanoTime(), addressBook.routesTo(peerName));
+      }
+      return attemptEnded;
+    }
+  }
+
+  boolean isOutdated() {
+    return outdated;
   }
 
   private long certificateReloadCount() {
@@ -205,14 +230,14 @@ final class OutboundConnection {
 
   /** Closes a connection over a former route, so that the next request uses a current one. */
   void closeIfRouteWasRemoved() {
-    Channel outdated;
+    Channel stale;
     synchronized (lock) {
       boolean removed =
           channelRoute != null && !addressBook.routesTo(peerName).contains(channelRoute);
-      outdated = removed ? channel : null;
+      stale = removed ? channel : null;
     }
-    if (outdated != null) {
-      NettyChannels.close(outdated);
+    if (stale != null) {
+      NettyChannels.close(stale);
     }
   }
 
@@ -415,12 +440,14 @@ final class OutboundConnection {
    * after the last route, because an outdated address may now belong to another host. Runs on the
    * network thread.
    */
-  private final class ConnectAttempt implements ClientHandshake.HandshakeCallback {
+  private final class ConnectAttempt
+      implements ClientHandshake.HandshakeCallback, OutdatedPeerCheck.FailureListener {
     private final List<MemberEndpoint> routes;
 
     /** One reason for each failed route, so its size is the index of the current route. */
     private final List<String> failures = new ArrayList<>();
 
+    private final CompletableFuture<Void> ended = new CompletableFuture<>();
     private boolean reachedAnyHost;
     private @Nullable HandshakeResponse nonMemberRejection;
 
@@ -446,8 +473,10 @@ final class OutboundConnection {
         // The peer is unreachable, so an earlier rejection may be out of date.
         rejections.clearRejectionByPeer(peerName);
       }
+      outdated = false;
       failPendingRequests(
           routes.isEmpty() ? peerName + " is no longer a member" : String.join("; ", failures));
+      ended.complete(null);
     }
 
     private void failRoute(String reason) {
@@ -505,12 +534,35 @@ final class OutboundConnection {
     }
 
     @Override
-    public void onAccepted(Channel newChannel) {
-      newChannel
-          .pipeline()
-          .addLast("frames", TransportFrame.newFrameDecoder())
-          .addLast("answers", new ResponseHandler());
+    public void onAccepted(Channel newChannel, int level) {
+      newChannel.pipeline().addLast("frames", TransportFrame.newFrameDecoder());
+      if (level >= ProtocolLevel.OLDEST_PEER) {
+        use(newChannel);
+      } else {
+        newChannel
+            .pipeline()
+            .addLast("level", new OutdatedPeerCheck(toWire, () -> use(newChannel), this));
+      }
+    }
+
+    private void use(Channel newChannel) {
+      newChannel.pipeline().addLast("answers", new ResponseHandler());
+      outdated = false;
       switchToNewChannel(newChannel, route());
+      ended.complete(null);
+    }
+
+    @Override
+    public void onOutdated() {
+      outdated = true;
+      rejections.clearRejectionByPeer(peerName);
+      failPendingRequests("it runs a release before 1.3.0");
+      ended.complete(null);
+    }
+
+    @Override
+    public void onUndecided(String reason) {
+      failRoute(reason);
     }
 
     @Override

@@ -180,7 +180,8 @@ public final class Transport {
                 server,
                 partitionFilter,
                 counters,
-                authentication));
+                authentication,
+                subject -> router.toWire(subject)));
       } else {
         known.closeIfRouteWasRemoved();
       }
@@ -224,6 +225,39 @@ public final class Transport {
   public @Nullable String reasonNotConnected(String member) {
     OutboundConnection connection = outgoing.get(member);
     return connection == null ? null : connection.reasonNotConnected();
+  }
+
+  /**
+   * Tries once to connect to every other member, and completes when all attempts have ended. This
+   * does not need {@link #start}.
+   */
+  public CompletableFuture<Void> connectToAll() {
+    // The source address is that of the listening socket.
+    return addressBook
+        .awaitAddresses(identity.listenEndpoint())
+        .thenCompose(
+            own ->
+                CompletableFuture.allOf(
+                    outgoing.values().stream()
+                        .map(OutboundConnection::connect)
+                        .toArray(CompletableFuture<?>[]::new)));
+  }
+
+  /**
+   * Returns whether the latest attempt to connect to the member found a release before 1.3.0. No
+   * request is sent to such a member, and its requests are refused.
+   */
+  public boolean isOutdated(String member) {
+    OutboundConnection connection = outgoing.get(member);
+    return connection != null && connection.isOutdated();
+  }
+
+  /** Returns the sorted names of the {@linkplain #isOutdated outdated} members. */
+  public List<String> outdatedMembers() {
+    return outgoing.keySet().stream()
+        .filter(member -> addressBook.contains(member) && isOutdated(member))
+        .sorted()
+        .toList();
   }
 
   /** Returns the {@code HOST:PORT} at which the member is connected, or empty if it is not. */
@@ -330,6 +364,7 @@ public final class Transport {
             identity,
             addressBook,
             allowlist,
+            this::isOutdated,
             subject -> router.findHandler(subject, handlers),
             partitionFilter,
             counters,
@@ -420,7 +455,7 @@ public final class Transport {
           new IllegalArgumentException(
               member + " is not one of the other members of this cluster"));
     }
-    return to.sendRequest(router.toWire(subject), payload, timeout);
+    return to.sendRequest(subject, payload, timeout);
   }
 
   /** Returns the addresses of the hosts that are not members, but keep connecting like one. */
@@ -435,6 +470,14 @@ public final class Transport {
   public List<LogWarning> tlsAndNetworkWarnings() {
     List<LogWarning> all =
         new ArrayList<>(tls == null ? List.of() : tls.certificateAndKeyWarnings());
+    List<String> outdated = outdatedMembers();
+    if (!outdated.isEmpty()) {
+      all.add(
+          new LogWarning(
+              "release-too-old",
+              "The release on %s is older than 1.3.0, so this member exchanges nothing with it. Upgrade it, and keep its data directory."
+                  .formatted(String.join(" and ", outdated))));
+    }
     String listenProblem = server.problem();
     if (listenProblem != null) {
       all.add(new LogWarning("not-listening", listenProblem));

@@ -13,7 +13,7 @@ import io.ssyncd.log.atomix.codec.FieldWriter;
  *
  * @param sentMicros when the requester sent the request; the response echoes this value
  * @param receivedMicros when the responder received the request. In a request, the field holds the
- *     sender's longest recent disk flush instead. Releases up to 1.1.0 send 0 there and ignore it.
+ *     sender's longest recent disk flush instead.
  * @param respondedMicros when the responder sent the response; 0 in a request
  * @param statusMessage the sender's latest member status message
  */

@@ -54,6 +54,10 @@ public final class RaftPeer {
     statusMessage = request.statusMessage();
   }
 
+  synchronized void discardStatusMessage() {
+    statusMessage = null;
+  }
+
   synchronized boolean isReachable() {
     return responses.hasRecentSuccessfulProbe(System.nanoTime());
   }

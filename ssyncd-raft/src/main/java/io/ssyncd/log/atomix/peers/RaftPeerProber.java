@@ -173,6 +173,10 @@ public final class RaftPeerProber {
     peer.clearProbeInFlight();
     if (bytes == null) {
       log.trace("{} did not respond to a probe.", peer.name, error);
+      if (transport.isOutdated(peer.name)) {
+        // Its own probe can arrive before its release is known.
+        peer.discardStatusMessage();
+      }
       return;
     }
     try {

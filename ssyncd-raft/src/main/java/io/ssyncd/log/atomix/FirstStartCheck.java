@@ -1,0 +1,75 @@
+package io.ssyncd.log.atomix;
+
+import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.atomix.net.Transport;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Refuses the first start on a directory while a member runs a release before 1.3.0. The operator
+ * can then still return to the old release, because no file has changed.
+ *
+ * <p>Later starts skip the check, and only reject such a member. Otherwise one forgotten host could
+ * keep an upgraded cluster from restarting.
+ */
+final class FirstStartCheck {
+  /** An empty file in the log's directory. */
+  private static final String PASSED = "first-start-checked";
+
+  /** Only a stalled DNS lookup takes this long, because each connection attempt has timeouts. */
+  private static final Duration TIMEOUT = Duration.ofSeconds(8);
+
+  private FirstStartCheck() {}
+
+  static boolean hasPassed(LogConfig config) {
+    return Files.exists(config.directory().resolve(PASSED));
+  }
+
+  /** The file needs no flush, because a start without it only repeats the check. */
+  static void recordPassed(LogConfig config) throws LogRefusedException {
+    Path file = config.directory().resolve(PASSED);
+    try {
+      if (!hasPassed(config)) {
+        Files.createFile(file);
+      }
+    } catch (IOException e) {
+      throw new LogRefusedException("Cannot create " + file + ": " + e, e);
+    }
+  }
+
+  /**
+   * Contacts the other members. Those that are unreachable do not count.
+   *
+   * @param transport a transport that does not listen; this method stops it
+   */
+  static void run(LogConfig config, Transport transport) throws LogRefusedException {
+    List<String> outdated;
+    try {
+      transport
+          .connectToAll()
+          .completeOnTimeout(null, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
+          .join();
+      outdated = transport.outdatedMembers();
+    } finally {
+      transport.stop(TIMEOUT);
+    }
+    if (!outdated.isEmpty()) {
+      throw new LogRefusedException(
+          "The release on %s is older than 1.3.0, and cannot work with this one. No file was changed. Either upgrade all members to 1.3.0 first, one at a time, or %s"
+              .formatted(
+                  String.join(" and ", outdated),
+                  config
+                      .audience()
+                      .choose(
+                          "add the keepalived guard, stop all daemons and upgrade them together."
+                              + " See \"From a release before 1.3.0\" in"
+                              + " docs/operations/upgrade.md.",
+                          "close all members and upgrade them together.")));
+    }
+  }
+}
