@@ -1,7 +1,7 @@
 ---
 # The Debian package, on the control machine.
 ssyncd_package: ""
-# Permits an older package, down to 1.2.0. First read "Downgrade" in docs/operations/upgrade.md.
+# Permits an older package, down to 1.3.0. First read "Downgrade" in docs/operations/upgrade.md.
 ssyncd_allow_downgrade: false
 
 # The inventory group with all members of the cluster.

@@ -1,6 +1,6 @@
 ---
 # Sets ssyncd_found_probes to the probes of HAProxy's listeners that passed at setup. ssyncd.conf keeps them in a comment, so
-# that neither a later outage nor a new listener changes them. A cluster without that comment keeps the probe of release 1.2.0.
+# that neither a later outage nor a new listener changes them. A cluster without that comment keeps its probe of port 80.
 - name: Read the probes that were chosen at setup
   ansible.builtin.command:
     argv: [sh, -c, '[ ! -e "$0" ] || head -n 2 "$0"', /etc/ssyncd/ssyncd.conf]

@@ -1,6 +1,6 @@
 ---
 # Stops the rollout unless every member is caught up and has no new fault, apart from the codes in `expected`.
-# All members are asked, because those of release 1.1.0 do not share their faults.
+# All members are asked, because an unreachable one cannot share its faults.
 - name: Check the members
   when: ssyncd_is_member or inventory_hostname == changing | default('')
   vars:

@@ -8,9 +8,19 @@
 
 - name: Check that the package understands the role's settings
   ansible.builtin.assert:
-    that: ssyncd_wanted_version.stdout is version('1.2', '>=')
-    fail_msg: The role needs ssyncd 1.2.0 or later, but the package has version {{ ssyncd_wanted_version.stdout }}.
+    that: ssyncd_wanted_version.stdout is version('1.3', '>=')
+    fail_msg: The role needs ssyncd 1.3.0 or later, but the package has version {{ ssyncd_wanted_version.stdout }}.
     quiet: true
+
+- name: Check that the package can work with the running daemons
+  ansible.builtin.assert:
+    that: ssyncd_found.version is version('1.3', '>=')
+    fail_msg: >-
+      This host runs ssyncd {{ ssyncd_found.version }}, which cannot work with {{ ssyncd_wanted_version.stdout }}. Either run the role with
+      the package of 1.3.0 first, or add the keepalived guard, stop all daemons and upgrade them together. See "From a release before
+      1.3.0" in docs/operations/upgrade.md.
+    quiet: true
+  when: ssyncd_found.active and ssyncd_found.version | length > 0 and ssyncd_wanted_version.stdout is version('2', '>=')
 
 - name: Check that the package is no downgrade
   ansible.builtin.assert:
