@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /**
  * Tests a rolling upgrade of three members under client traffic, including a rollback of one
@@ -104,26 +103,15 @@ public final class UpgradeDrill implements AutoCloseable {
     System.setProperty(UnpackedDistribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
-      Set<OptionalReplicationFeature> supported = EnumSet.of(OptionalReplicationFeature.RECENT);
-      List<String> programs = new ArrayList<>(List.of(ApiCompatibilityCheck.EMBEDDING));
-      List<String> unknownSections = findUnknownSections(old, directory);
-      // Release 1.0.0 added the section nft, 1.1.0 added haproxy, and 1.2.0 added directories.
-      if (!unknownSections.contains("nft")) {
-        supported.add(OptionalReplicationFeature.NFT);
-        supported.add(OptionalReplicationFeature.FILE_SET);
-        supported.add(OptionalReplicationFeature.DATASET);
-        programs.add(ApiCompatibilityCheck.PLUG_IN);
-      }
-      if (!unknownSections.contains("haproxy")) {
-        supported.add(OptionalReplicationFeature.STICK_TABLES);
-        programs.add(ApiCompatibilityCheck.MAPS);
-      }
-      if (!unknownSections.contains("directories")) {
-        supported.add(OptionalReplicationFeature.OVERRIDES);
-        supported.add(OptionalReplicationFeature.SHARED_DIRECTORY);
-      }
-      ApiCompatibilityCheck.checkSampleProgramsRunOnNewRelease(directory, old, next, programs);
-      Set<OptionalReplicationFeature> features = findTestableFeatures(supported);
+      ApiCompatibilityCheck.checkSampleProgramsRunOnNewRelease(
+          directory,
+          old,
+          next,
+          List.of(
+              ApiCompatibilityCheck.EMBEDDING,
+              ApiCompatibilityCheck.PLUG_IN,
+              ApiCompatibilityCheck.MAPS));
+      Set<OptionalReplicationFeature> features = findTestableFeatures();
       try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {
         drill.runRollingUpgradeAndDowngrade(directory.resolve("saved.table"));
@@ -136,36 +124,10 @@ public final class UpgradeDrill implements AutoCloseable {
     System.exit(0);
   }
 
-  /**
-   * Returns which of the configuration sections {@code nft}, {@code haproxy} and {@code
-   * directories} a release rejects.
-   */
-  private static List<String> findUnknownSections(UnpackedDistribution release, Path directory)
-      throws IOException {
-    Path config =
-        Files.writeString(
-            directory.resolve("probe.conf"), "ssyncd { nft {}, haproxy {}, directories {} }");
-    ExternalCommand.ExitCodeAndOutput check =
-        ExternalCommand.run(
-            List.of(release.ssyncdPath().toString(), "--check", "--config", config.toString()));
-    String output = check.stdout() + check.stderr();
-    return Stream.of("nft", "haproxy", "directories")
-        .filter(section -> output.contains("ssyncd." + section + " is unknown"))
-        .toList();
-  }
-
-  /**
-   * Returns the features that both the old release and this machine support. Prints the reason for
-   * each omitted feature.
-   */
-  private static Set<OptionalReplicationFeature> findTestableFeatures(
-      Set<OptionalReplicationFeature> supportedByOldRelease) {
+  /** Returns the features that this machine supports, and prints why it lacks each other one. */
+  private static Set<OptionalReplicationFeature> findTestableFeatures() {
     Set<OptionalReplicationFeature> features = EnumSet.noneOf(OptionalReplicationFeature.class);
     for (OptionalReplicationFeature feature : OptionalReplicationFeature.values()) {
-      if (!supportedByOldRelease.contains(feature)) {
-        System.out.println("upgrade-drill: the old release does not support " + feature);
-        continue;
-      }
       Optional<String> obstacle = feature.findMissingPrerequisite();
       obstacle.ifPresentOrElse(
           reason -> System.out.println("upgrade-drill: NOT TESTED: " + feature + ": " + reason),
