@@ -97,8 +97,7 @@ public enum DirectoryWarning implements WarningType {
       "Give all members the same directories.sets, and restart them one by one.",
       "A member that should hold a shared directory does not replicate it, or has other values for"
           + " `members`, `receive-only` or `exclude`. The members' copies may differ.",
-      "Make `directories.sets` the same on all members, and restart them one by one. Upgrade"
-          + " members whose release has no shared directories."),
+      "Make `directories.sets` the same on all members, and restart them one by one."),
   DIRECTORY_UNKNOWN_MEMBER(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

@@ -74,7 +74,7 @@ public enum HaproxyWarning implements WarningType {
       WarningPrivacy.PUBLIC,
       "HAProxy's servers are not compared",
       "If this persists, set haproxy.admin-socket on all balancers.",
-      "A balancer has no working `haproxy.admin-socket`, or runs a release before 1.2.0. `status`"
+      "A balancer has no working `haproxy.admin-socket`. `status`"
           + " then cannot tell whether its servers have the same names, addresses and health. That"
           + " balancer also cannot end the hold, or restore server IDs for shared tables.",
       "Set `haproxy.admin-socket` on all balancers. See [HAProxy](../guides/haproxy.md)."),

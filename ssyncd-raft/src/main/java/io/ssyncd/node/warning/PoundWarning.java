@@ -222,7 +222,7 @@ public enum PoundWarning implements WarningType {
       "A follower's Pound has received client traffic for 30 s. The message says whether the new"
           + " sessions are forwarded to the leader. The follower does not forward its new sessions"
           + " if another host holds the VIP, if `http.adopt = never` is set, or if the leader is"
-          + " unreachable or runs ssyncd 1.0.0.",
+          + " unreachable.",
       "Move the VIP to the leader, or make this member the leader with `ssyncdctl switch master`."),
   NOT_KEPT_CURRENT(
       Severity.DEGRADED,

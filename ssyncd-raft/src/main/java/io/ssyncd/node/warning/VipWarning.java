@@ -89,7 +89,7 @@ public enum VipWarning implements WarningType {
       "The VIP depends on the daemons",
       "Change keepalived.conf on every balancer, and reload keepalived.",
       "This host's keepalived does not run `ssyncd-alive guard` with the right arguments or does"
-          + " not check the proxy, as in the examples up to release 1.2.0. While no daemon works,"
+          + " not check the proxy. While no daemon works,"
           + " the VIP can be on no host, or on one with a dead proxy. On an active-active member,"
           + " keepalived lacks the check `in_service`.",
       "Make the changes that the message lists, or run the Ansible role. See [Add the"

@@ -38,10 +38,10 @@ import org.junit.jupiter.params.provider.MethodSource;
  *
  * <p>The area {@code node} runs 3,000 histories, and {@code -Dssyncd.rounds=100000 -Dssyncd.seed=N}
  * runs others. A failure prints its seed and its history, in the commands of the scenario files in
- * {@code ssyncd-raft/src/test/resources/scenarios}. The models omit the contents of the log,
- * members of older releases, a keepalived that fails, clusters of one or two members, and setups
- * that are not shipped, such as a VIP that is not watched. The tests in {@code io.ssyncd.node},
- * {@code scripts/mishap-drill} and {@code scripts/upgrade-drill} have cases for these.
+ * {@code ssyncd-raft/src/test/resources/scenarios}. The models omit the contents of the log, a
+ * keepalived that fails, clusters of one or two members, and setups that are not shipped, such as a
+ * VIP that is not watched. The tests in {@code io.ssyncd.node}, {@code scripts/mishap-drill} and
+ * {@code scripts/upgrade-drill} have cases for these.
  */
 class LeadershipSimulationTest {
   private static final List<Rule> ALL_RULES = List.of(Rule.values());
