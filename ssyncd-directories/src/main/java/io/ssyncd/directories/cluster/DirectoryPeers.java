@@ -94,7 +94,7 @@ final class DirectoryPeers {
     Set<String> lasting = new HashSet<>(reachable);
     returning.retainExpired(lasting, nowNanos);
     settled = lasting;
-    // A cluster has no identity before its first quorum, or while it has a member of release 1.1.0.
+    // A cluster has no identity before its first quorum.
     if (!logOpen && (link.clusterIdentity().isPresent() || !reachable.isEmpty())) {
       logOpen = true;
       notifyAll();

@@ -98,11 +98,6 @@ public final class Acls {
     }
   }
 
-  /** Returns whether the text has more than a default ACL. */
-  static boolean controlsAccess(String text) throws IOException {
-    return parse(text).stream().anyMatch(each -> !each.isDefault);
-  }
-
   /** Replaces the ACLs, including inherited ones. The access ACL and the mode change together. */
   static void write(Descriptor entry, Content content) throws IOException {
     List<Entry> access = new ArrayList<>();

@@ -8,7 +8,6 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.security.MessageDigest;
-import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,7 +19,6 @@ public final class ContentReader {
 
   private final Tree tree;
   private final Progress progress;
-  private final BooleanSupplier replicatesAcls;
   private final MessageDigest digest = Hash.newDigest();
   private byte[] buffer = new byte[0];
 
@@ -34,8 +32,7 @@ public final class ContentReader {
     void accept(byte[] data, int length) throws IOException;
   }
 
-  public ContentReader(Tree tree, Progress progress, BooleanSupplier replicatesAcls) {
-    this.replicatesAcls = replicatesAcls;
+  public ContentReader(Tree tree, Progress progress) {
     this.tree = tree;
     this.progress = progress;
   }
@@ -73,7 +70,7 @@ public final class ContentReader {
       if (entry == null || entry.stat().inode() != stat.inode()) {
         return null;
       }
-      String acl = readAcl(entry, stat, known == null ? "" : known.acl());
+      String acl = Acls.read(entry, stat.isDirectory(), known == null ? "" : known.acl());
       if (stat.isDirectory()) {
         return describe(stat, Bytes.EMPTY, known).withAcl(acl);
       }
@@ -93,20 +90,6 @@ public final class ContentReader {
     if (!RawPaths.isValid(path)) {
       throw new IOException("its path is longer than " + RawPaths.MAX_PATH_BYTES + " bytes");
     }
-  }
-
-  private String readAcl(Descriptor entry, EntryStat stat, String known) throws IOException {
-    String acl = Acls.read(entry, stat.isDirectory(), known);
-    if (acl.isEmpty() || acl.equals(known) || replicatesAcls.getAsBoolean()) {
-      return acl;
-    }
-    if (Acls.controlsAccess(acl)) {
-      throw new IOException(
-          "it has an ACL, which is replicated once another member has responded and no member"
-              + " runs release 1.2.0. Start or upgrade the other members");
-    }
-    // As in release 1.2.0, a default ACL stays on its member.
-    return Acls.controlsAccess(known) ? "" : known;
   }
 
   /** Returns the SHA-256 hash of the first bytes of a file, or null if the file is shorter. */

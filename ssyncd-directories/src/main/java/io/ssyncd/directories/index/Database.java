@@ -129,7 +129,7 @@ final class Database implements AutoCloseable {
       if (value instanceof String raw) {
         value = RawPaths.bytes(raw);
       } else if (value instanceof Version version) {
-        value = DataEncoder.encode(version::writeColumn);
+        value = DataEncoder.encode(version::writeTo);
       } else if (value instanceof Content content) {
         value = DataEncoder.encode(content::writeTo);
       } else if (value instanceof Enum<?> constant) {

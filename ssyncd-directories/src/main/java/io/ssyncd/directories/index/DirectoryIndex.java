@@ -14,7 +14,6 @@ import java.util.Random;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -63,15 +62,14 @@ public final class DirectoryIndex implements AutoCloseable {
     JOIN_ID,
     /** When the first copy ended, in milliseconds since the epoch. */
     JOINED,
-    /** 1 while the merge rules of release 1.3.0 apply. A new index starts with 1. */
+    /** Always 1; see {@link IndexConversion}. */
     UPGRADED,
-    /** 1 once the peers have confirmed {@link #UPGRADED}, so that ACLs are replicated. */
+    /** Always 1; see {@link IndexConversion}. */
     ACLS,
-    /**
-     * How often the index had been opened when release 1.3.0 or later last opened it. Every release
-     * adds a row to the table gap at each start, so more rows than this reveal a downgrade.
-     */
+    /** The number of rows in the table gap; see {@link IndexConversion}. */
     STARTS,
+    /** 1 until a full scan has ended, if the last run did not record when it stopped. */
+    STOP_UNKNOWN,
     /** See {@code Marker.createdNanos}. */
     MARKER_CREATED,
     /** The generation of the marker. */
@@ -160,17 +158,7 @@ public final class DirectoryIndex implements AutoCloseable {
         db.update("PRAGMA user_version = " + FORMAT);
       }
       variables = new Variables(db);
-      if (get(Variable.STARTS) != db.number("SELECT count(*) FROM gap")) {
-        // Release 1.2.0 has used the index, and has not maintained these.
-        Stream.of(
-                Variable.UPGRADED,
-                Variable.ACLS,
-                Variable.EXEMPTIONS,
-                Variable.EXEMPT_FILES,
-                Variable.MARKER_CREATED)
-            .forEach(each -> set(each, 0));
-        set(Variable.CAUGHT_UP, get(Variable.CHANGED));
-      }
+      IndexConversion.apply(db, variables);
     } catch (IOException | RuntimeException e) {
       db.close();
       throw e;
@@ -235,7 +223,7 @@ public final class DirectoryIndex implements AutoCloseable {
             || (row != null
                 && row.version().seen().hasOnlyWriter(joinId)
                 && pending.contains(row.path()));
-    return new Author(get(Variable.WRITER), joinId, get(Variable.UPGRADED) != 0, joining);
+    return new Author(get(Variable.WRITER), joinId, joining);
   }
 
   /** Returns the tombstone for a local deletion or rename. */

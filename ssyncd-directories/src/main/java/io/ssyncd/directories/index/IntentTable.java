@@ -10,7 +10,6 @@ import java.io.DataOutput;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -50,33 +49,24 @@ public final class IntentTable {
 
   IntentTable(Database db) {
     this.db = db;
-    // Release 1.2.0 must be able to read the table intent, so whole versions are kept here.
-    db.update("CREATE TABLE IF NOT EXISTS extended_intent(batch BLOB)");
   }
 
   /** Stores a batch in one row, which is cheaper than one row for each intent. */
   public void add(List<Intent> batch) {
-    byte[] plain = encode(batch, Version::withoutExtension);
-    byte[] extended = encode(batch, UnaryOperator.identity());
-    db.update("INSERT INTO intent VALUES(?)", (Object) plain);
-    if (extended.length != plain.length) {
-      db.update("INSERT INTO extended_intent VALUES(?)", (Object) extended);
-    }
+    byte[] bytes =
+        DataEncoder.encode(
+            out -> {
+              for (Intent intent : batch) {
+                write(intent, out);
+              }
+            });
+    db.update("INSERT INTO intent VALUES(?)", (Object) bytes);
   }
 
-  private static byte[] encode(List<Intent> batch, UnaryOperator<Version> form) {
-    return DataEncoder.encode(
-        out -> {
-          for (Intent intent : batch) {
-            write(intent, form.apply(intent.version()), out);
-          }
-        });
-  }
-
-  private static void write(Intent intent, Version version, DataOutput out) throws IOException {
+  private static void write(Intent intent, DataOutput out) throws IOException {
     out.writeLong(intent.id());
     out.writeUTF(intent.path());
-    version.writeTo(out);
+    intent.version().writeTo(out);
     out.writeUTF(intent.action().name());
     out.writeUTF(intent.staged());
     out.writeLong(intent.identity());
@@ -95,14 +85,7 @@ public final class IntentTable {
   }
 
   public List<Intent> all() {
-    // A batch starts with the random ID of its first intent.
-    return db
-        .list(
-            "SELECT coalesce(extended.batch, intent.batch) FROM intent LEFT JOIN extended_intent"
-                + " extended ON substr(extended.batch, 1, 8) = substr(intent.batch, 1, 8) ORDER BY"
-                + " intent.rowid",
-            row -> read(row.getBytes(1)))
-        .stream()
+    return db.list("SELECT batch FROM intent ORDER BY rowid", row -> read(row.getBytes(1))).stream()
         .flatMap(List::stream)
         .toList();
   }
@@ -129,6 +112,5 @@ public final class IntentTable {
 
   public void clear() {
     db.update("DELETE FROM intent");
-    db.update("DELETE FROM extended_intent");
   }
 }

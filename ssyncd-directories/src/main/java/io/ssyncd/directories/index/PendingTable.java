@@ -47,7 +47,6 @@ public final class PendingTable {
 
   PendingTable(Database db) {
     this.db = db;
-    // Release 1.2.0 lacks this index, but maintains it after a downgrade.
     db.update(
         "CREATE INDEX IF NOT EXISTS pending_tombstone ON pending(peer, seq) WHERE " + TOMBSTONE);
   }
@@ -122,7 +121,7 @@ public final class PendingTable {
       return;
     }
     for (Offer offer : select("WHERE path = ?", path)) {
-      if (MergeRules.merge(stored, offer.version(), /* upgraded= */ true).equals(stored)) {
+      if (MergeRules.merge(stored, offer.version()).equals(stored)) {
         remove(offer);
       }
     }

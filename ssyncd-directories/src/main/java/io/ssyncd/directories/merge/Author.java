@@ -13,13 +13,12 @@ import org.jspecify.annotations.Nullable;
  * no earlier member knows. It therefore need not wait for a peer, or know whether it is the first.
  *
  * @param writer the random positive ID of the index
- * @param joinId 0 if release 1.2.0 created the index
- * @param upgraded whether all members of the directory run release 1.3.0 or later
+ * @param joinId 0 if the index has none, because it was converted from an earlier format
  * @param joining whether the join still lasts for this path: during the first copy, and until the
  *     cluster's version has replaced a found entry. New entries, and changes to entries that only
  *     joining members have written, then get the join ID.
  */
-public record Author(long writer, long joinId, boolean upgraded, boolean joining) {
+public record Author(long writer, long joinId, boolean joining) {
   private static final int RANDOM_BITS = 20;
 
   /** Returns the join ID of an index that was created at the given time since the epoch. */
@@ -40,7 +39,7 @@ public record Author(long writer, long joinId, boolean upgraded, boolean joining
   public Version write(
       @Nullable Version previous, Content content, boolean found, long createdMs, long counter) {
     boolean asJoiner =
-        previous == null ? upgraded && joinId != 0 && (joining || found) : continuesJoin(previous);
+        previous == null ? joinId != 0 && (joining || found) : continuesJoin(previous);
     Origin origin = asJoiner || (previous == null && found) ? Origin.FOUND : Origin.WRITTEN;
     Dot dot = new Dot(asJoiner ? joinId : writer, counter);
     Version next = Version.after(previous, origin, content, dot);
@@ -48,7 +47,7 @@ public record Author(long writer, long joinId, boolean upgraded, boolean joining
       boolean earlySweep = createdMs != 0 && (previous == null || previous.allowsEarlySweep());
       return next.withExtension(next.history(), createdMs, earlySweep ? Version.MAX_HOPS : 0);
     }
-    if (upgraded && previous.content().hasSameData(content)) {
+    if (previous.content().hasSameData(content)) {
       return Version.after(previous, previous.origin(), content, dot)
           .withExtension(previous.edits(), previous.createdMs(), previous.hops());
     }
@@ -63,11 +62,11 @@ public record Author(long writer, long joinId, boolean upgraded, boolean joining
             origin,
             previous.content(),
             new Dot(continuesJoin(previous) ? joinId : writer, counter));
-    boolean earlySweep = upgraded && previous.allowsEarlySweep() && previous.isShortLivedAt(nowMs);
+    boolean earlySweep = previous.allowsEarlySweep() && previous.isShortLivedAt(nowMs);
     return next.withExtension(next.history(), 0, earlySweep ? Version.MAX_HOPS : 0);
   }
 
   private boolean continuesJoin(Version previous) {
-    return upgraded && joinId != 0 && joining && previous.isFromJoin();
+    return joinId != 0 && joining && previous.isFromJoin();
   }
 }

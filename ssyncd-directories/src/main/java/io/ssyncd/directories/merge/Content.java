@@ -35,10 +35,7 @@ public record Content(
 
   private static final Type[] TYPES = Type.values();
 
-  /**
-   * The ACL is stored after the group's name and this text. No group has such a name, so release
-   * 1.2.0 refuses the entry instead of installing it without its ACL.
-   */
+  /** An ACL is stored and sent after the group's name and this text, which no group's name has. */
   private static final String BEFORE_ACL = " with ACL: ";
 
   public Content(

@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
  * equal vectors are ordered totally. Contents are not lost because a member keeps a displaced file
  * for good, unless the winner's author had that file and replaced or deleted it.
  *
- * <p>The rules that release 1.2.0 lacks decide only merges that enlarge the vectors. If members
- * apply different rules during an upgrade or a downgrade, their results have equal vectors, whose
- * order is the same in all releases.
+ * <p>The rules that use {@link Version#edits} decide only merges that enlarge the vectors. A member
+ * of release 1.3.0 omits those rules until it has heard from all its peers. Its result then has the
+ * same vectors as this one, and both members order the two results alike.
  */
 public final class MergeRules {
   /** Orders concurrent versions. The greater one wins. */
@@ -28,19 +28,15 @@ public final class MergeRules {
 
   private MergeRules() {}
 
-  /**
-   * Returns the version that replaces {@code local}. It equals {@code local} if nothing is new.
-   *
-   * @param upgraded see {@link Author#upgraded}
-   */
-  public static Version merge(@Nullable Version local, Version remote, boolean upgraded) {
+  /** Returns the version that replaces {@code local}. It equals {@code local} if nothing is new. */
+  public static Version merge(@Nullable Version local, Version remote) {
     if (local == null && remote.isTombstone() && remote.allowsEarlySweep()) {
       return remote.withExtension(remote.edits(), remote.createdMs(), remote.hops() - 1);
     }
     if (local == null || local.equals(remote)) {
       return remote;
     }
-    Version winner = remoteWins(local, remote, upgraded) ? remote : local;
+    Version winner = remoteWins(local, remote) ? remote : local;
     // If both sides hold the same data or none, the winner stands for both.
     boolean sameData =
         local.isTombstone() == remote.isTombstone()
@@ -48,7 +44,7 @@ public final class MergeRules {
     boolean sameWrite = local.dot().equals(remote.dot());
     // A joining member's copy of the same data is no edit, and neither is a kept directory.
     boolean sameRank = local.seniority() == remote.seniority() && !winner.isKeptDirectory();
-    boolean sameEdit = sameWrite || (sameData && (!upgraded || sameRank));
+    boolean sameEdit = sameWrite || (sameData && sameRank);
     return new Version(
         winner.origin(),
         winner.content(),
@@ -60,8 +56,8 @@ public final class MergeRules {
         remote.allowsEarlySweep() ? local.hops() : 0);
   }
 
-  private static boolean remoteWins(Version local, Version remote, boolean upgraded) {
-    if (upgraded && replacesDataOf(remote, local) != replacesDataOf(local, remote)) {
+  private static boolean remoteWins(Version local, Version remote) {
+    if (replacesDataOf(remote, local) != replacesDataOf(local, remote)) {
       return replacesDataOf(remote, local);
     }
     boolean remoteKnowsLocal = remote.seen().contains(local.dot());
@@ -80,7 +76,7 @@ public final class MergeRules {
       if (!remoteKnowsAll && remoteReplacedLocal != local.history().contains(remote.dot())) {
         return remoteReplacedLocal;
       }
-    } else if (upgraded) {
+    } else {
       if (local.seniority() != remote.seniority()) {
         return remote.seniority() > local.seniority();
       }

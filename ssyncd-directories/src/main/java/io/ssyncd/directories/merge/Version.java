@@ -10,8 +10,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated state of one path. The last three fields are the extension, which release 1.2.0
- * neither stores nor relays. Its defaults select the behaviour of that release.
+ * The replicated state of one path. The last three fields are the extension, which is encoded only
+ * if it differs from its defaults.
  *
  * @param content what the path holds; for a tombstone, what it held last
  * @param dot the write that produced this version
@@ -126,23 +126,11 @@ public record Version(
     return new Version(origin, content, dot, history, seen, newEdits, newCreatedMs, newHops);
   }
 
-  /** Returns what release 1.2.0 can read. */
-  public Version withoutExtension() {
-    return new Version(origin, content, dot, history, seen);
-  }
-
   private boolean hasExtension() {
     return createdMs != 0 || allowsEarlySweep() || !edits.equals(history);
   }
 
-  /**
-   * Writes a whole database value. The extension has no flag there, so release 1.2.0 ignores it.
-   */
-  public void writeColumn(DataOutput out) throws IOException {
-    withoutExtension().writeTo(out);
-    writeExtension(out);
-  }
-
+  /** Reads a whole database value. Release 1.3.0 stored the extension there without its flag. */
   public static Version readColumn(byte[] value) throws IOException {
     DataInputStream in = new DataInputStream(new ByteArrayInputStream(value));
     Version version = readFrom(in);

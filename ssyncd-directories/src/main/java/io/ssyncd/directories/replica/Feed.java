@@ -20,7 +20,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /** Serves this member's rows and the contents of its files to the peers. Thread-safe. */
 final class Feed {
@@ -43,14 +42,14 @@ final class Feed {
   private record Backlog(long rows, long countedAt) {}
 
   /**
-   * What release 1.3.0 appends to a page if the request has its fields.
+   * The end of a page. It starts with the byte 1, which release 1.3.0 takes as proof that all
+   * members of the directory replicate ACLs.
    *
-   * @param upgraded whether the sender knows of no member that may run release 1.2.0
    * @param incomplete whether the sender has read only a part of some peer's rows
    * @param unpublishedMs how long the sender's oldest unpublished change has waited
    * @param installed the sender has stored all of the reader's tombstones up to here
    */
-  record Trailer(boolean upgraded, boolean incomplete, long unpublishedMs, Cursor installed) {}
+  record Trailer(boolean incomplete, long unpublishedMs, Cursor installed) {}
 
   /** The IDs of a reader, which needs no version that it has written alone. */
   private record OwnIds(long writer, long joinId) {}
@@ -63,7 +62,6 @@ final class Feed {
    * @param remaining an estimate of the rows that follow this page; 0 only if none does
    * @param ageMs the age of the page's oldest change
    * @param rows each live row follows its ancestors, which may lie outside the cursor's range
-   * @param trailer null if either side runs release 1.2.0
    */
   record Page(
       Cursor next,
@@ -73,7 +71,7 @@ final class Feed {
       long remaining,
       long ageMs,
       List<Row> rows,
-      @Nullable Trailer trailer) {
+      Trailer trailer) {
     void writeTo(DataOutputStream out) throws IOException {
       out.writeLong(next.writer());
       out.writeLong(next.sequence());
@@ -86,15 +84,13 @@ final class Feed {
       for (Row row : rows) {
         out.writeLong(row.sequence());
         out.writeUTF(row.path());
-        (trailer == null ? row.version().withoutExtension() : row.version()).writeTo(out);
+        row.version().writeTo(out);
       }
-      if (trailer != null) {
-        out.writeBoolean(trailer.upgraded);
-        out.writeBoolean(trailer.incomplete);
-        out.writeLong(trailer.unpublishedMs);
-        out.writeLong(trailer.installed.writer());
-        out.writeLong(trailer.installed.sequence());
-      }
+      out.writeBoolean(true);
+      out.writeBoolean(trailer.incomplete);
+      out.writeLong(trailer.unpublishedMs);
+      out.writeLong(trailer.installed.writer());
+      out.writeLong(trailer.installed.sequence());
     }
 
     static Page readFrom(DataInputStream in) throws IOException {
@@ -112,15 +108,9 @@ final class Feed {
       for (int i = 0; i < count; i++) {
         rows.add(new Row(in.readLong(), in.readUTF(), 0, 0, Version.readFrom(in)));
       }
-      int upgraded = in.read();
+      in.skipNBytes(1);
       Trailer trailer =
-          upgraded < 0
-              ? null
-              : new Trailer(
-                  upgraded != 0,
-                  in.readBoolean(),
-                  in.readLong(),
-                  new Cursor(in.readLong(), in.readLong()));
+          new Trailer(in.readBoolean(), in.readLong(), new Cursor(in.readLong(), in.readLong()));
       return new Page(next, settings, mustRejoin, firstScan, remaining, ageMs, rows, trailer);
     }
   }
@@ -144,7 +134,6 @@ final class Feed {
           out.writeLong(cursor.sequence());
           out.writeLong(waitMs);
           out.writeLong(ownWriter);
-          // Release 1.2.0 ignores the rest.
           out.writeLong(reader.joinId);
           out.writeLong(reader.indexAgeMs());
         });
@@ -155,9 +144,8 @@ final class Feed {
     long cursor = given.writer() == store.writer ? given.sequence() : 0;
     long waitMs = Math.min(in.readLong(), MAX_WAIT_MS);
     long peersWriter = in.readLong();
-    boolean extended = in.available() > 0;
-    long joinId = extended ? in.readLong() : 0;
-    long indexAgeMs = extended ? in.readLong() : 0;
+    long joinId = in.readLong();
+    long indexAgeMs = in.readLong();
     boolean mustRejoin =
         store.locked(
             () -> {
@@ -166,15 +154,12 @@ final class Feed {
             });
     store.awaitCommitAfter(cursor, waitMs);
     OwnIds own = new OwnIds(peersWriter, peersWriter == 0 ? 0 : joinId);
-    store
-        .locked(() -> page(peer, own, cursor, mustRejoin, extended ? trailer(peer) : null))
-        .writeTo(out);
+    store.locked(() -> page(peer, own, cursor, mustRejoin)).writeTo(out);
   }
 
   private Trailer trailer(String peer) {
     Cursor read = index.cursor(peer);
     return new Trailer(
-        store.isUpgraded(),
         !store.partlyReadPeers.isEmpty(),
         Math.max(0, Store.now() - reporter.unpublishedSince()),
         new Cursor(
@@ -197,8 +182,7 @@ final class Feed {
     return true;
   }
 
-  private Page page(
-      String peer, OwnIds own, long cursor, boolean mustRejoin, @Nullable Trailer trailer) {
+  private Page page(String peer, OwnIds own, long cursor, boolean mustRejoin) {
     List<Row> rows = index.entries.after(cursor, Store.BATCH);
     Map<String, Row> page = new LinkedHashMap<>();
     int taken = 0;
@@ -238,7 +222,7 @@ final class Feed {
         remaining,
         ageMs,
         List.copyOf(page.values()),
-        trailer);
+        trailer(peer));
   }
 
   private void addDirectory(String path, Map<String, Row> page) {

@@ -104,7 +104,7 @@ final class Installer {
     Version next =
         item.restored
             ? Version.after(local, Origin.WRITTEN, item.content(), index.nextDot())
-            : MergeRules.merge(local, item.offer.version(), store.isUpgraded());
+            : MergeRules.merge(local, item.offer.version());
     if (next.equals(local)) {
       return Outcome.DONE;
     }
@@ -125,8 +125,7 @@ final class Installer {
 
   /** New attributes must not bring back an entry whose deletion or rename is not published yet. */
   private boolean losesToLocalDeletion(Row row, Version next) throws IOException {
-    return store.isUpgraded()
-        && !store.receiveOnly
+    return !store.receiveOnly
         && !row.version().isTombstone()
         && !next.isTombstone()
         && row.version().content().hasSameData(next.content())
@@ -142,7 +141,7 @@ final class Installer {
     if (target != null) {
       ContentReader.requireSafe(tree, path, target);
       requireApplicable(path, target);
-      if (store.isUpgraded() && next.yieldsToFile() && isBelowFile(path)) {
+      if (next.yieldsToFile() && isBelowFile(path)) {
         if (item.mayKeepDirectory
             && !store.receiveOnly
             && RawPaths.withAncestors(RawPaths.parent(path)).noneMatch(index.pending::contains)) {
@@ -336,10 +335,7 @@ final class Installer {
     return parent.isEmpty()
         ? ContentReader.describe(tree.rootStat(), Bytes.EMPTY, null)
             .withAcl(
-                store.replicatesAcls()
-                    ? Acls.read(
-                        Objects.requireNonNull(tree.directory("")), /* directory= */ true, "")
-                    : "")
+                Acls.read(Objects.requireNonNull(tree.directory("")), /* directory= */ true, ""))
         : directoryContent(parent, index.entries.get(parent));
   }
 
@@ -400,15 +396,9 @@ final class Installer {
     // A joining member's directory must not displace a file for entries that have no row, such as
     // files that still settle.
     boolean awaitsEntries =
-        store.isUpgraded()
-            && !next.isTombstone()
-            && row != null
-            && row.version().isFromJoin()
-            && !hasLiveChildren(row);
+        !next.isTombstone() && row != null && row.version().isFromJoin() && !hasLiveChildren(row);
     if (!store.receiveOnly && !awaitsEntries && row != null && row.version().isLiveDirectory()) {
-      if (store.isUpgraded()
-          && !next.isTombstone()
-          && rejectJoinedEntries(row, step.item.offer.peer())) {
+      if (!next.isTombstone() && rejectJoinedEntries(row, step.item.offer.peer())) {
         return;
       }
       store.put(

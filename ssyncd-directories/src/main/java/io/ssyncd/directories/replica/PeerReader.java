@@ -31,19 +31,6 @@ final class PeerReader {
   private final Store store;
   private final Receiver receiver;
   private final DirectoryNetwork network;
-  private final Runnable onReleaseKnown;
-
-  /** What a peer's last response showed about its release. */
-  enum Release {
-    UNKNOWN,
-    /** It runs release 1.2.0. */
-    OLD,
-    /** It runs a later release, but another member may not. */
-    UPGRADED,
-    ALL_UPGRADED
-  }
-
-  volatile Release release = Release.UNKNOWN;
 
   /**
    * The peer has this member's tombstones up to this sequence number. All rows that it had before
@@ -67,16 +54,7 @@ final class PeerReader {
       long completeForRefill,
       boolean settingsDiffer) {}
 
-  /**
-   * @param onReleaseKnown is called when {@link #release} is set, before the rows are merged
-   */
-  PeerReader(
-      String peer,
-      Store store,
-      Receiver receiver,
-      DirectoryNetwork network,
-      Runnable onReleaseKnown) {
-    this.onReleaseKnown = onReleaseKnown;
+  PeerReader(String peer, Store store, Receiver receiver, DirectoryNetwork network) {
     this.peer = peer;
     this.store = store;
     this.receiver = receiver;
@@ -124,13 +102,8 @@ final class PeerReader {
           Cause.REJOIN, "this member has missed deletions that " + peer + " no longer remembers");
     }
     Feed.Trailer trailer = page.trailer();
-    release =
-        trailer == null
-            ? Release.OLD
-            : trailer.upgraded() ? Release.ALL_UPGRADED : Release.UPGRADED;
-    onReleaseKnown.run();
     long unpublishedSince =
-        trailer == null || trailer.unpublishedMs() < SHORT_POLL_MS
+        trailer.unpublishedMs() < SHORT_POLL_MS
             ? Long.MAX_VALUE
             : Store.now() - trailer.unpublishedMs();
     boolean differ = page.settings() != store.settingsHash();
@@ -142,7 +115,7 @@ final class PeerReader {
     if (more) {
       store.partlyReadPeers.add(peer);
     }
-    boolean incomplete = trailer != null && trailer.incomplete();
+    boolean incomplete = trailer.incomplete();
     if (incomplete) {
       store.incompleteRelays.add(peer);
     }
@@ -175,9 +148,7 @@ final class PeerReader {
     if (!more) {
       store.partlyReadPeers.remove(peer);
       tombstonesAcknowledged =
-          trailer != null && trailer.installed().writer() == store.writer
-              ? trailer.installed().sequence()
-              : 0;
+          trailer.installed().writer() == store.writer ? trailer.installed().sequence() : 0;
     }
     progress =
         new Progress(

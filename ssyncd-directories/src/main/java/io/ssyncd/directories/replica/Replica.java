@@ -21,7 +21,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.LongAdder;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -195,16 +194,12 @@ final class Replica implements AutoCloseable {
           || Store.now() >= nextFullScan
           || publisher.failures.needsScan()
           || (unwatchedDue && watcher.hasRefusedDirectories())) {
-        boolean readsAcls = store.replicatesAcls();
         long since = Math.min(Store.now(), publisher.unscannedSince());
         publisher.fullScanStarted();
         scan(List.of(""), Depth.ALL_SUBDIRECTORIES, since);
         watcher.fullScanEnded();
         publisher.fullScanEnded();
-        // A first scan that had to skip entries with ACLs is complete only after its repetition.
-        if (readsAcls == store.replicatesAcls() || publisher.unscannedSince() == Long.MAX_VALUE) {
-          firstScanEnded = Math.min(firstScanEnded, Store.now());
-        }
+        firstScanEnded = Math.min(firstScanEnded, Store.now());
         nextFullScan = Store.now() + store.config.rescan().toMillis();
         nextUnwatchedScan = Store.now() + UNWATCHED_SCAN_MS;
       } else if (unwatchedDue) {
@@ -292,7 +287,7 @@ final class Replica implements AutoCloseable {
     store.incompleteRelays.retainAll(members);
     for (String member : members) {
       if (!peers.containsKey(member)) {
-        PeerReader reader = new PeerReader(member, store, receiver, network, this::updateFeatures);
+        PeerReader reader = new PeerReader(member, store, receiver, network);
         peers.put(member, reader);
         run(
             "from-" + member,
@@ -307,8 +302,7 @@ final class Replica implements AutoCloseable {
       store.runLocked(
           () -> {
             store.requireOriginalMarker(tree);
-            if (!(store.aclWithheld && store.isUpgraded())
-                && publisher.inspectedUntil() > firstScanEnded) {
+            if (publisher.inspectedUntil() > firstScanEnded) {
               store.index.set(Variable.INDEXED, 1);
             }
             recordCaughtUp();
@@ -322,7 +316,6 @@ final class Replica implements AutoCloseable {
     if (!publisher.scanning && !watcher.knows("")) {
       publisher.requestScan();
     }
-    updateFeatures();
     sweepTombstones();
     // The files that users write on this member need space too.
     reporter.belowMinFree = !keptFiles.evictor.makeRoom(1);
@@ -340,42 +333,6 @@ final class Replica implements AutoCloseable {
     if (store.index.get(Variable.CHANGED) > recorded
         || actual - Store.fromWallClock(recorded) > store.config.maxLag().toMillis() / 2) {
       store.setCaughtUp(actual);
-    }
-  }
-
-  /** Uses the rules of release 1.3.0 once all peers run it, and until one is downgraded. */
-  private synchronized void updateFeatures() {
-    Set<PeerReader.Release> releases =
-        network.peers().stream()
-            .map(peers::get)
-            .map(each -> each == null ? PeerReader.Release.UNKNOWN : each.release)
-            .collect(Collectors.toSet());
-    boolean allKnown = !releases.contains(PeerReader.Release.UNKNOWN);
-    boolean wasUpgraded = store.isUpgraded();
-    boolean upgraded = !releases.contains(PeerReader.Release.OLD) && (wasUpgraded || allKnown);
-    // A new index only assumes the upgrade. That is harmless, except that release 1.2.0 refuses
-    // ACLs.
-    boolean acls =
-        upgraded
-            && (store.replicatesAcls()
-                || allKnown
-                || releases.contains(PeerReader.Release.ALL_UPGRADED));
-    if (upgraded != wasUpgraded || acls != store.replicatesAcls()) {
-      store.runLocked(() -> store.setFeatures(upgraded, acls));
-    }
-    if (acls && store.aclWithheld) {
-      publisher.requestScan();
-      firstScanEnded = Long.MAX_VALUE;
-      store.aclWithheld = false;
-    }
-    if (upgraded != wasUpgraded) {
-      log.info(
-          upgraded
-              ? "Directory {}: all members are upgraded, so ACLs and the merge rules of release"
-                  + " 1.3.0 apply."
-              : "Directory {}: a member runs release 1.2.0, so its merge rules apply, and ACLs are"
-                  + " not replicated.",
-          store.config.name());
     }
   }
 

@@ -45,8 +45,8 @@ final class RestoreDetector {
     this.store = store;
     this.caughtUp = store.locked(() -> store.index.get(Variable.CAUGHT_UP));
     this.stoppedIdle = store.locked(() -> store.index.get(Variable.STOPPED_IDLE));
-    // Release 1.2.0 does not record when it stopped.
-    this.running = !store.newIndex && !store.receiveOnly && store.isUpgraded();
+    boolean stopKnown = store.locked(() -> store.index.get(Variable.STOP_UNKNOWN)) == 0;
+    this.running = !store.newIndex && !store.receiveOnly && stopKnown;
   }
 
   boolean isRunning() {
@@ -127,6 +127,7 @@ final class RestoreDetector {
     if (running && suspected) {
       store.runLocked(() -> store.index.set(Variable.RESTORED, System.currentTimeMillis()));
     }
+    store.runLocked(() -> store.index.set(Variable.STOP_UNKNOWN, 0));
     running = false;
   }
 }

@@ -53,15 +53,6 @@ final class Store implements AutoCloseable {
   /** The join ID that the next index must take, because this host's clock is behind, or 0. */
   volatile long correctedJoinId;
 
-  /** Mirrors {@link Variable#UPGRADED}. */
-  private volatile boolean upgraded;
-
-  /** Mirrors {@link Variable#ACLS}. */
-  private volatile boolean replicatesAcls;
-
-  /** Whether an ACL was found that could not be replicated yet. */
-  volatile boolean aclWithheld;
-
   /**
    * The peers whose rows this member has read only in part. The rest may delete the entries of a
    * directory whose removal is already known, so no directory is brought back meanwhile.
@@ -145,7 +136,6 @@ final class Store implements AutoCloseable {
           index.set(
               Variable.JOIN_ID, Author.newJoinId(System.currentTimeMillis(), random.nextLong()));
         }
-        index.set(Variable.UPGRADED, 1);
         setCaughtUp(now());
         index.set(Variable.WRITER, random.nextLong(1, Long.MAX_VALUE));
         index.set(Variable.CREATED, System.currentTimeMillis());
@@ -156,8 +146,6 @@ final class Store implements AutoCloseable {
       requireOriginalMarker(tree);
       writer = index.get(Variable.WRITER);
       joinId = index.get(Variable.JOIN_ID);
-      upgraded = index.get(Variable.UPGRADED) != 0;
-      replicatesAcls = index.get(Variable.ACLS) != 0;
       created = fromWallClock(index.get(Variable.CREATED));
       index.skipSequenceNumbers(random);
       applySettings();
@@ -208,30 +196,6 @@ final class Store implements AutoCloseable {
 
   boolean mayLackTombstones() {
     return !partlyReadPeers.isEmpty() || !incompleteRelays.isEmpty();
-  }
-
-  boolean isUpgraded() {
-    return upgraded;
-  }
-
-  /** The caller holds the lock. */
-  void setFeatures(boolean newRules, boolean acls) {
-    index.set(Variable.UPGRADED, newRules ? 1 : 0);
-    index.set(Variable.ACLS, acls ? 1 : 0);
-    upgraded = newRules;
-    replicatesAcls = acls;
-  }
-
-  boolean replicatesAcls() {
-    return replicatesAcls;
-  }
-
-  private boolean mayPublishAcl() {
-    if (replicatesAcls) {
-      return true;
-    }
-    aclWithheld = true;
-    return false;
   }
 
   /**
@@ -332,7 +296,7 @@ final class Store implements AutoCloseable {
   }
 
   ContentReader newReader(Tree tree) {
-    return new ContentReader(tree, this::throttleOrStop, this::mayPublishAcl);
+    return new ContentReader(tree, this::throttleOrStop);
   }
 
   /** Reads the index, or makes changes that a crash may lose. These must not add or change rows. */

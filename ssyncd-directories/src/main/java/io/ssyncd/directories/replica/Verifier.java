@@ -316,7 +316,7 @@ final class Verifier {
       this.tree = tree;
       this.readContents = readContents;
       this.keepAlive = keepAlive;
-      this.reader = new ContentReader(tree, this::progress, store::replicatesAcls);
+      this.reader = new ContentReader(tree, this::progress);
     }
 
     private void progress() throws IOException {
@@ -373,9 +373,7 @@ final class Verifier {
         }
         String attributes = ", mode " + Integer.toOctalString(content.mode()) + owner;
         try (Descriptor entry =
-            store.replicatesAcls() && (stat.isFile() || stat.isDirectory())
-                ? parent.open(RawPaths.name(path))
-                : null) {
+            stat.isFile() || stat.isDirectory() ? parent.open(RawPaths.name(path)) : null) {
           String acl = entry == null ? "" : Acls.read(entry, stat.isDirectory(), "");
           attributes += acl.isEmpty() ? "" : ", ACL " + RawPaths.display(acl);
         }

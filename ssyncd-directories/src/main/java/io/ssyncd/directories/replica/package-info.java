@@ -37,12 +37,6 @@
  * <p>A joining member's unknown path brings back its deleted directory, because it may be an upload
  * that was never sent. It never displaces a file.
  *
- * <h2>Mixed releases</h2>
- *
- * <p>Release 1.2.0 can open this release's index, because new fields follow the old ones in the
- * same column. A poll shows which release a peer runs. While any runs 1.2.0, the members publish
- * and merge as that release does.
- *
  * <h2>Detecting a restore</h2>
  *
  * <p>If the tree or the index went back in time, the marker's generation differs from the index's.

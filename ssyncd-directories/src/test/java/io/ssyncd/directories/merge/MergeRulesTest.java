@@ -85,7 +85,7 @@ class MergeRulesTest {
     Version edit = write(base, A, "two", 20);
     Version olderDeletion = delete(base, C);
     Version bothDeletions = merge(delete(edit, A), olderDeletion);
-    Author author = new Author(B, -1, /* upgraded= */ true, /* joining= */ false);
+    Author author = new Author(B, -1, /* joining= */ false);
     Version touched = author.write(edit, file("two", 30), /* found= */ false, 0, ++counter);
 
     assertThat(bothDeletions.dot()).isEqualTo(olderDeletion.dot());
@@ -94,7 +94,7 @@ class MergeRulesTest {
 
   @Test
   void aSweptTombstoneStopsCirculating() {
-    Author author = new Author(A, -1, /* upgraded= */ true, /* joining= */ false);
+    Author author = new Author(A, -1, /* joining= */ false);
     Version file = author.write(null, file("one", 10), /* found= */ false, 1000, 1);
     Version tombstone = author.delete(file, Origin.DELETED, 2000, 2);
     assertThat(merge(tombstone, merge(null, tombstone))).isEqualTo(tombstone);
@@ -153,6 +153,6 @@ class MergeRulesTest {
   }
 
   private static Version merge(Version local, Version remote) {
-    return MergeRules.merge(local, remote, /* upgraded= */ true);
+    return MergeRules.merge(local, remote);
   }
 }

@@ -68,7 +68,7 @@ class MergeSimulationTest {
             Guarantee.CONVERGENCE,
             new SimulatedRules() {
               @Override
-              Version merge(Version local, Version remote, boolean upgraded) {
+              Version merge(Version local, Version remote) {
                 return local == null || remote.seen().contains(local.dot()) ? remote : local;
               }
             }),
@@ -118,8 +118,8 @@ class MergeSimulationTest {
             Guarantee.NO_RETURN,
             new SimulatedRules() {
               @Override
-              Version merge(Version local, Version remote, boolean upgraded) {
-                Version merged = super.merge(local, remote, upgraded);
+              Version merge(Version local, Version remote) {
+                Version merged = super.merge(local, remote);
                 return local != null && !local.isTombstone() && remote.isTombstone()
                     ? new Version(
                         local.origin(),
@@ -151,12 +151,12 @@ class MergeSimulationTest {
                   boolean found,
                   long createdMs,
                   long counter) {
-                return oldRules(author)
+                return withoutJoinId(author)
                     .write(previous, content, /* found= */ false, createdMs, counter);
               }
             }),
         fault(
-            "a member joins by the rules of 1.2.0",
+            "a member joins without its join ID",
             Guarantee.HARMLESS_JOIN,
             new SimulatedRules() {
               @Override
@@ -167,12 +167,12 @@ class MergeSimulationTest {
                   boolean found,
                   long createdMs,
                   long counter) {
-                return (previous == null ? oldRules(author) : author)
+                return (previous == null ? withoutJoinId(author) : author)
                     .write(previous, content, found, createdMs, counter);
               }
             }),
         fault(
-            "attributes change by the rules of 1.2.0",
+            "a change of attributes counts as an edit",
             Guarantee.NO_RETURN,
             new SimulatedRules() {
               @Override
@@ -187,8 +187,10 @@ class MergeSimulationTest {
                     previous != null
                         && !previous.isTombstone()
                         && previous.content().hasSameData(content);
-                return (sameData ? oldRules(author) : author)
-                    .write(previous, content, found, createdMs, counter);
+                Version next = author.write(previous, content, found, createdMs, counter);
+                return sameData
+                    ? next.withExtension(next.history(), next.createdMs(), next.hops())
+                    : next;
               }
             }),
         fault(
@@ -240,8 +242,8 @@ class MergeSimulationTest {
             }));
   }
 
-  private static Author oldRules(Author author) {
-    return new Author(author.writer(), 0, /* upgraded= */ false, author.joining());
+  private static Author withoutJoinId(Author author) {
+    return new Author(author.writer(), 0, author.joining());
   }
 
   private static Arguments fault(String name, Guarantee violated, SimulatedRules rules) {

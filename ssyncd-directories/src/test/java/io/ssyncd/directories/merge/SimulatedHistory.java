@@ -68,7 +68,6 @@ final class SimulatedHistory {
 
   private final List<NavigableMap<String, Content>> copies = new ArrayList<>();
 
-  private boolean joinsOldRelease = true;
   private int clock;
 
   SimulatedHistory(long seed, SimulatedRules rules, Map<String, Long> counts) {
@@ -81,7 +80,7 @@ final class SimulatedHistory {
     relayed = hasRelay && random.nextBoolean();
     actionsPerPause = pick(List.of(1, 5, 1000));
     this.rules = rules;
-    oracle.mixed = oneIn(4);
+    oracle.converted = oneIn(8);
     for (int i = 0, size = random.nextInt(2, 5); i < size; i++) {
       createIndex(addMember(hasRelay && i == size - 1));
     }
@@ -89,14 +88,12 @@ final class SimulatedHistory {
   }
 
   void run() {
-    if (oracle.mixed) {
-      oracle.event("the cluster", "mixes releases", "");
+    if (oracle.converted) {
+      members.forEach(member -> member.createIndex(newWriterId(), 0));
       editConcurrently();
-      // The new rules apply once every member has answered.
-      relayed = false;
-      joinsOldRelease = false;
-      members.stream().filter(member -> member.oldRelease).forEach(this::switchRelease);
-      settle();
+      oracle.event("the cluster", "converts its indexes", "");
+      members.forEach(SimulatedMember::dropExtensions);
+      editConcurrently();
     } else {
       if (oneIn(3)) {
         setUp();
@@ -186,15 +183,13 @@ final class SimulatedHistory {
     if (!oneIn(4)) {
       settle();
     }
-    boolean rejoins = random.nextBoolean();
+    boolean rejoins = !oracle.converted && random.nextBoolean();
     int stepsPerEdit = pick(List.of(2, 4, 8));
     for (int step = random.nextInt(10, 120); step > 0; step--) {
       if (oneIn(stepsPerEdit)) {
         edit(pick(writers));
       } else if (rejoins && oneIn(25)) {
         join(pick(members));
-      } else if (oracle.mixed && oneIn(12)) {
-        switchRelease(pick(members));
       } else {
         communicate();
       }
@@ -300,15 +295,7 @@ final class SimulatedHistory {
     if (!receiveOnly) {
       writers.add(member);
     }
-    if (oracle.mixed && joinsOldRelease && random.nextBoolean()) {
-      switchRelease(member);
-    }
     return member;
-  }
-
-  private void switchRelease(SimulatedMember member) {
-    oracle.event(member.name, member.oldRelease ? "is upgraded" : "runs 1.2.0", "");
-    member.switchRelease();
   }
 
   /** Lets a new member join, or the given one with a new index. */
@@ -364,8 +351,7 @@ final class SimulatedHistory {
     if (old == null) {
       return;
     }
-    // Release 1.2.0 refuses an entry with an ACL.
-    int kind = old.type() == Type.LINK ? 0 : random.nextInt(oracle.mixed ? 3 : 4);
+    int kind = old.type() == Type.LINK ? 0 : random.nextInt(4);
     oracle.event(
         member.name, "changes the " + List.of("owner", "mode", "time", "ACL").get(kind), path);
     member.userPuts(

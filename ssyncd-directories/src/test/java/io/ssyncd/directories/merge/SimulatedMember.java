@@ -38,7 +38,6 @@ final class SimulatedMember {
       long next,
       boolean more,
       boolean indexed,
-      boolean extended,
       long installed,
       boolean incomplete) {}
 
@@ -73,9 +72,6 @@ final class SimulatedMember {
   /** The paths whose unpublished deletion is a rename. */
   final Set<String> moved = new HashSet<>();
 
-  /** Whether the member runs release 1.2.0. */
-  boolean oldRelease;
-
   private final SimulatedRules rules;
   private final SimulationOracle oracle;
   private final List<SimulatedMember> cluster;
@@ -95,7 +91,6 @@ final class SimulatedMember {
   private long sequence;
   private boolean indexed;
   private boolean joining;
-  private boolean upgraded;
 
   SimulatedMember(
       String name,
@@ -128,8 +123,7 @@ final class SimulatedMember {
 
   void createIndex(long newWriter, long newJoinId) {
     writer = newWriter;
-    joinId = oldRelease ? 0 : newJoinId;
-    upgraded = !oldRelease;
+    joinId = newJoinId;
     sequence = 0;
     indexed = false;
     joining = true;
@@ -141,22 +135,22 @@ final class SimulatedMember {
     found.addAll(tree.keySet());
   }
 
-  /** Restarts with the other release. Rows keep their extension until 1.2.0 rewrites them. */
-  void switchRelease() {
-    oldRelease = !oldRelease;
-    upgraded = false;
-    for (Subscription each : subscriptions.values()) {
-      each.inFlight = null;
-      each.last = null;
-      each.installed = 0;
-    }
+  /** Leaves the rows as a converted index has them. */
+  void dropExtensions() {
+    index.replaceAll(
+        (path, row) ->
+            new Row(
+                path,
+                row.version.withExtension(row.version.history(), 0, 0),
+                row.sequence,
+                row.past));
   }
 
   void userPuts(String path, Content content) {
     if (tree.put(path, content) == null) {
       born.put(path, oracle.nowMs);
     }
-    if (joining && joinId != 0 && !oldRelease) {
+    if (joining && joinId != 0) {
       found.add(path);
     } else {
       found.remove(path);
@@ -199,7 +193,7 @@ final class SimulatedMember {
     boolean wasFound = previous == null && found.contains(path);
     boolean inJoin =
         joining || (previous != null && previous.seen().hasOnlyWriter(joinId) && isPending(path));
-    Author author = new Author(writer, joinId, upgraded, inJoin);
+    Author author = new Author(writer, joinId, inJoin);
     long createdMs = wasFound ? 0 : born.getOrDefault(path, 0L);
     Version next =
         content == null
@@ -253,19 +247,18 @@ final class SimulatedMember {
 
   /** Follows {@code Feed.page} and {@code Feed.trailer}. */
   private Page page(SimulatedMember reader, long cursor, int size) {
-    boolean extended = !oldRelease && !reader.oldRelease;
     List<Row> rows = new ArrayList<>(cursor == sequence ? List.of() : index.values());
     rows.removeIf(
         row ->
             row.sequence <= cursor
                 || row.version.seen().hasOnlyWriter(reader.writer)
-                || (extended && row.version.seen().hasOnlyWriter(reader.joinId)));
+                || row.version.seen().hasOnlyWriter(reader.joinId));
     rows.sort(Comparator.comparingLong(Row::sequence));
     boolean more = rows.size() > size;
     Map<String, Row> page = new LinkedHashMap<>();
-    (more ? rows.subList(0, size) : rows).forEach(row -> addToPage(row, extended, page));
+    (more ? rows.subList(0, size) : rows).forEach(row -> addToPage(row, page));
     Subscription read = subscription(reader);
-    long installed = extended && read.writer == reader.writer ? read.cursor : 0;
+    long installed = read.writer == reader.writer ? read.cursor : 0;
     for (Offer offer : read.pending.values()) {
       if (offer.row.version.isTombstone()) {
         installed = Math.min(installed, offer.row.sequence - 1);
@@ -278,19 +271,17 @@ final class SimulatedMember {
         next,
         more,
         indexed,
-        extended,
         installed,
-        extended && peers().anyMatch(each -> subscription(each).partlyRead));
+        peers().anyMatch(each -> subscription(each).partlyRead));
   }
 
-  private void addToPage(Row row, boolean extended, Map<String, Row> page) {
+  private void addToPage(Row row, Map<String, Row> page) {
     String parent = RawPaths.parent(row.path);
     if (!row.version.isTombstone() && !parent.isEmpty()) {
       oracle.checkParent(row, index.get(parent));
-      addToPage(index.get(parent), extended, page);
+      addToPage(index.get(parent), page);
     }
-    Version sent = extended ? row.version : row.version.withoutExtension();
-    page.putIfAbsent(row.path, new Row(row.path, sent, row.sequence, past(row.path)));
+    page.putIfAbsent(row.path, new Row(row.path, row.version, row.sequence, past(row.path)));
   }
 
   /**
@@ -308,12 +299,6 @@ final class SimulatedMember {
     from.last = page;
     from.partlyRead |= page.more;
     from.incompleteRelay |= page.incomplete;
-    if (!oldRelease && upgraded != page.extended) {
-      upgraded =
-          peers()
-              .map(each -> subscription(each).last)
-              .allMatch(last -> last == null ? upgraded : last.extended);
-    }
     if (from.writer != page.writer) {
       from.pending.clear();
     }
@@ -351,7 +336,7 @@ final class SimulatedMember {
     String path = offer.row.path;
     publish(path);
     Version local = version(path);
-    Version merged = readable(rules.merge(local, readable(offer.row.version), upgraded));
+    Version merged = rules.merge(local, offer.row.version);
     Content next = merged.live();
     BitSet past = union(past(path), offer.row.past);
     if (merged.equals(local)) {
@@ -362,7 +347,7 @@ final class SimulatedMember {
       store(path, merged, past);
       return true;
     }
-    if (next != null && upgraded && merged.yieldsToFile() && isBelowFile(path)) {
+    if (next != null && merged.yieldsToFile() && isBelowFile(path)) {
       if (receiveOnly
           || !isOverdue(peer, offer)
           || RawPaths.withAncestors(RawPaths.parent(path)).anyMatch(this::isPending)) {
@@ -384,7 +369,7 @@ final class SimulatedMember {
     if (!merged.isLiveDirectory() && !below(tree, path).isEmpty()) {
       if (receiveOnly
           || (rules.awaitsDeletionsOfChildren() && mayDeleteBelow(peer, offer))
-          || (upgraded && next != null && rejectJoinedEntries(path, peer))) {
+          || (next != null && rejectJoinedEntries(path, peer))) {
         return false;
       }
       keepDirectory(path, local, merged, past);
@@ -471,7 +456,7 @@ final class SimulatedMember {
   }
 
   private void keepDirectory(String path, Version directory, Version overruled, BitSet past) {
-    Version kept = readable(rules.keepDirectory(directory, overruled, newDot()));
+    Version kept = rules.keepDirectory(directory, overruled, newDot());
     oracle.event(name, "keeps the directory", path);
     install(path, kept, oracle.published(path, Action.OTHER, null, kept.content(), past));
   }
@@ -490,16 +475,14 @@ final class SimulatedMember {
     store(path, next, past);
   }
 
-  private void store(String path, Version version, BitSet past) {
-    Version stored = readable(version);
+  private void store(String path, Version stored, BitSet past) {
     index.put(path, new Row(path, stored, ++sequence, past));
     pasts.put(path, past);
     oracle.stored(name, path, stored);
     // Follows PendingTable.pathChanged.
     for (Subscription each : subscriptions.values()) {
       Offer offer = each.pending.get(path);
-      if (offer != null
-          && rules.merge(stored, readable(offer.row.version), !oldRelease).equals(stored)) {
+      if (offer != null && rules.merge(stored, offer.row.version).equals(stored)) {
         each.pending.remove(path);
       }
     }
@@ -510,7 +493,7 @@ final class SimulatedMember {
   }
 
   Version version(String path) {
-    return index.containsKey(path) ? readable(index.get(path).version) : null;
+    return index.containsKey(path) ? index.get(path).version : null;
   }
 
   BitSet past(String path) {
@@ -519,10 +502,6 @@ final class SimulatedMember {
 
   Content live(String path) {
     return index.containsKey(path) ? index.get(path).version.live() : null;
-  }
-
-  private Version readable(Version version) {
-    return oldRelease ? version.withoutExtension() : version;
   }
 
   private Dot newDot() {

@@ -15,8 +15,8 @@ class SimulatedRules {
     return author.write(previous, content, found, createdMs, counter);
   }
 
-  Version merge(Version local, Version remote, boolean upgraded) {
-    return MergeRules.merge(local, remote, upgraded);
+  Version merge(Version local, Version remote) {
+    return MergeRules.merge(local, remote);
   }
 
   Reason reasonToKeep(Version local, Version next) {

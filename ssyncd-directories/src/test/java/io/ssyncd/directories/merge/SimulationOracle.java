@@ -73,8 +73,8 @@ final class SimulationOracle {
 
   long nowMs = 1;
 
-  /** Whether members may run release 1.2.0, whose rules promise less. */
-  boolean mixed;
+  /** Whether rows may come from converted indexes. Those cannot tell attributes from edits. */
+  boolean converted;
 
   private final long seed;
   private final Map<String, Long> counts;
@@ -205,7 +205,7 @@ final class SimulationOracle {
     for (String path : first.index.keySet()) {
       BitSet all = new BitSet();
       members.forEach(member -> all.or(member.past(path)));
-      if (!mixed) {
+      if (!converted) {
         checkNotReturned(path, first.tree.get(path), all);
         checkEditWon(path, first, all);
       }

@@ -89,9 +89,8 @@ final class DirectoryRecorder {
 
   private Map<String, Bytes> sendEachRequest() throws IOException {
     Feed.Page page =
-        Feed.Page.readFrom(send("poll", Protocol.POLL, out -> out.write(new byte[4 * Long.BYTES])));
-    // Since release 1.3.0, the reader appends its join ID and the age of its index.
-    send("poll-extended", Protocol.POLL, out -> out.write(new byte[6 * Long.BYTES]));
+        Feed.Page.readFrom(
+            send("poll-extended", Protocol.POLL, out -> out.write(new byte[6 * Long.BYTES])));
     long sequence =
         page.rows().stream()
             .filter(row -> row.path().equals("img/kept"))
@@ -177,11 +176,10 @@ final class DirectoryRecorder {
   static Bytes toComparable(String name, byte[] response) {
     return Bytes.of(
         switch (name) {
-          case "poll" ->
-              ByteBuffer.wrap(response.clone()).putLong(NEXT_SEQUENCE, 0).putLong(AGE, 0).array();
           case "poll-extended" -> {
             // The trailer ends with a waiting time and a cursor, which depend on timing too.
-            byte[] page = toComparable("poll", response).toArray();
+            byte[] page =
+                ByteBuffer.wrap(response.clone()).putLong(NEXT_SEQUENCE, 0).putLong(AGE, 0).array();
             Arrays.fill(page, page.length - 3 * Long.BYTES, page.length, (byte) 0);
             yield page;
           }

@@ -17,7 +17,9 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -89,6 +91,25 @@ class ReleasedDirectoryTest extends ClusterFixture {
         .contains("user:daemon:r--", "default:group:54321:r-x");
   }
 
+  @Test
+  void continuesAfterACrashBetweenTheConversionAndTheFirstScan() throws Exception {
+    unpack("1.2.0");
+    for (Member member : cluster.members) {
+      try (DirectoryIndex index = new DirectoryIndex(member.data.resolve("uploads.db"))) {
+        index.skipSequenceNumbers(new Random(1));
+        index.commit();
+      }
+    }
+    // A member that took its unpacked files for a backup would rejoin, and fetch this file again.
+    Files.delete(b.root.resolve("renamed"));
+    b.shell("setfacl -m u:daemon:r img/kept; setfacl -d -m g:54321:rx empty");
+    cluster.start();
+
+    LocalCluster.until(() -> a.acls().equals(b.acls()) && c.acls().equals(b.acls()));
+    assertThat(a.acls()).contains("user:daemon:r--", "default:group:54321:r-x");
+    assertThat(cluster.members).noneMatch(member -> member.has("renamed"));
+  }
+
   @ParameterizedTest
   @MethodSource(EarlierReleases.SINCE_1_2_0)
   void restoresFromTheStoredTrash(String release) throws Exception {
@@ -120,7 +141,7 @@ class ReleasedDirectoryTest extends ClusterFixture {
   }
 
   @ParameterizedTest
-  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
   void answersEachRequestAsTheReleaseDid(String release) throws Exception {
     unpack(release);
     startAfterUpgradeFrom(release);
