@@ -18,12 +18,6 @@ public final class FileSetContentValidator {
    */
   public static final String METADATA_DIRECTORY = ".ssyncd";
 
-  /**
-   * The name of the empty file that vim creates to test whether a directory is writable. Releases
-   * up to 1.1.0 ignore every path with this name, and publish such a path as deleted.
-   */
-  private static final String VIM_PROBE_NAME = "4913";
-
   /** The maximum number of files and links in a file set. */
   public static final int MAX_FILES = 10_000;
 
@@ -229,11 +223,6 @@ public final class FileSetContentValidator {
   /** Returns the path of the parent directory, or an empty string for a top-level entry. */
   public static String parentPath(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
-  }
-
-  /** Returns whether the last component of a path is {@link #VIM_PROBE_NAME}. */
-  public static boolean hasVimProbeName(String path) {
-    return path.equals(VIM_PROBE_NAME) || path.endsWith("/" + VIM_PROBE_NAME);
   }
 
   private static boolean isValidAccountName(String name) {

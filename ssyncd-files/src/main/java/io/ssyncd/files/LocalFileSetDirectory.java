@@ -74,12 +74,6 @@ public interface LocalFileSetDirectory extends AutoCloseable {
     return List.of();
   }
 
-  /**
-   * Sets whether later scans publish or withhold the paths that match {@link
-   * FileSetContentValidator#hasVimProbeName}. They are withheld until the first call.
-   */
-  default void setVimProbeNamePublishable(boolean publishable) {}
-
   /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
   Manifest readManifestOfLiveDirectory() throws IOException, FileSetRefusedException;
 

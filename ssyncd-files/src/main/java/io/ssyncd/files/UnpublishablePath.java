@@ -22,9 +22,6 @@ public record UnpublishablePath(String path, UnpublishableReason cause) {
     OPEN("is still being written: close it, or exclude it"),
     CHANGING("keeps changing: wait until the writes stop, or exclude it"),
     NAME("has a name that is not UTF-8 or has a control character: rename it, or exclude it"),
-    RESERVED(
-        "has a name that releases up to 1.1.0 ignore: upgrade and start all members of the file"
-            + " set, or exclude it"),
     TARGET("links to a name that is not UTF-8 or has a control character: fix it, or exclude it"),
     LOCALE("has a name or target that is not ASCII: start the daemon with LC_ALL=C.UTF-8"),
     ACL("has an ACL, which is not replicated: remove it with setfacl -b, or exclude the path"),

@@ -2,16 +2,11 @@ package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.FileSet;
 import io.ssyncd.node.ClusterLink;
-import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Blocks publishing while members disagree on which files belong to a file set. The settings {@code
@@ -20,17 +15,12 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Normally, only reachable members are compared. If the allowlist {@code only} is set, every
  * member must have confirmed the same patterns, even one that is unreachable now. A member without
- * the allowlist, such as one that runs ssyncd 1.0.0, would treat all unlisted files as deleted. The
- * confirmations are stored on disk, so that they survive a restart.
- *
- * <p>Releases up to 1.1.0 also ignore every path named {@code 4913}. They install such a path, but
- * then publish its deletion. It is therefore withheld until every member has been seen with a newer
- * release.
+ * the allowlist would treat all unlisted files as deleted. The confirmations are stored on disk, so
+ * that they survive a restart.
  *
  * <p>Used only by the file set's thread.
  */
 final class FileFilterConsistencyCheck {
-  private static final Logger log = LoggerFactory.getLogger(FileFilterConsistencyCheck.class);
 
   private final FileSet set;
   private final FileSetSettingsDigest own;
@@ -81,32 +71,6 @@ final class FileFilterConsistencyCheck {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-  }
-
-  /**
-   * Returns whether all members of the file set replicate paths named {@code 4913}. The answer of
-   * each member is stored, so that it still counts while that member is down.
-   */
-  boolean doAllMembersReplicateVimProbeName() {
-    Map<String, Bytes> notices = link.notices();
-    List<String> known = stateFile.upgradedMembers();
-    List<ClusterLink.Member> others = otherMembersAssignedToFileSet();
-    List<String> upgraded = new ArrayList<>();
-    for (ClusterLink.Member member : others) {
-      Bytes notice = notices.get(member.name());
-      if (notice == null
-          ? known.contains(member.name())
-          : !FileSetPeerStates.isFromReleaseThatIgnoresVimProbeName(notice)) {
-        upgraded.add(member.name());
-      }
-    }
-    try {
-      stateFile.saveUpgradedMembers(upgraded);
-    } catch (IOException e) {
-      // A full disk must not stop the file set. The next call tries again.
-      log.debug("File set {}: cannot store which members are upgraded.", set.name(), e);
-    }
-    return upgraded.size() == others.size();
   }
 
   /** Returns why this member must not publish now, or an empty string if it may. */

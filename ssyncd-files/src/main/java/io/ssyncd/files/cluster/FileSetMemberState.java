@@ -23,8 +23,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>In this layout, "read" is {@code fullScanManifestHash}, "displaced" is {@code conflictCopies},
- * and "withheld" is {@code unreplicatedFilesText}. Release 1.0.0 neither sends nor reads the last
- * two.
+ * and "withheld" is {@code unreplicatedFilesText}.
  *
  * @param liveVersion the version installed on the member; 0 for none
  * @param matchesVersion whether the last scan found exactly the files of the installed version
@@ -54,10 +53,7 @@ record FileSetMemberState(
     ConflictCopyReport conflictCopies,
     String unreplicatedFilesText) {
 
-  /**
-   * The prefix of {@link #problem} that reports unpublished edits. Release 1.0.0 uses the same
-   * prefix.
-   */
+  /** The prefix of {@link #problem} that reports unpublished edits. Other members test for it. */
   static final String UNPUBLISHED_PREFIX = "edits of this host are not published";
 
   /** The prefix of {@link #problem} when some of the member's files are left out of replication. */
@@ -110,12 +106,10 @@ record FileSetMemberState(
     for (int left = in.readUnsignedByte(); left > 0; left--) {
       sets.put(in.readUTF(), read(in));
     }
-    if (in.available() > 0) {
-      for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
-        each.setValue(
-            each.getValue()
-                .withConflictCopiesAndUnreplicatedFiles(ConflictCopyReport.read(in), in.readUTF()));
-      }
+    for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
+      each.setValue(
+          each.getValue()
+              .withConflictCopiesAndUnreplicatedFiles(ConflictCopyReport.read(in), in.readUTF()));
     }
     return sets;
   }

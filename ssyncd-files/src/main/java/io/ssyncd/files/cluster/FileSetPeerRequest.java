@@ -60,8 +60,7 @@ record FileSetPeerRequest(
     WHOLE,
     /**
      * Asks a member to dismiss (stop reporting) its conflict copies, which are backups of
-     * overwritten local edits. The response is the number of dismissed copies (i32). A member that
-     * runs ssyncd 1.0.0 reports no copies, so it never receives this request.
+     * overwritten local edits. The response is the number of dismissed copies (i32).
      */
     DISMISS
   }

@@ -28,8 +28,8 @@ final class FileSetPeerStates {
   private static final Logger log = LoggerFactory.getLogger(FileSetPeerStates.class);
 
   /**
-   * The length of the digest that a member publishes as its notice. Releases up to 1.1.0 publish 8
-   * bytes and only test notices for equality, so the length tells newer releases apart.
+   * The length of the digest that a member publishes as its notice. Release 1.3.0 withholds paths
+   * named {@code 4913} while any member publishes fewer bytes.
    */
   private static final int NOTICE_BYTES = 9;
 
@@ -61,11 +61,6 @@ final class FileSetPeerStates {
     this.link = link;
     this.localStates = localStates;
     this.timings = timings;
-  }
-
-  /** Returns whether a member's notice shows that it runs release 1.1.0 or older. */
-  static boolean isFromReleaseThatIgnoresVimProbeName(Bytes notice) {
-    return notice.length() < NOTICE_BYTES;
   }
 
   /** Sets the callback that runs whenever a member has responded with its states. */

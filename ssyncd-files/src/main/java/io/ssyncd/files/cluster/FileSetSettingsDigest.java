@@ -25,9 +25,7 @@ import org.slf4j.LoggerFactory;
 record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   /**
    * The setting name that a warning shows if members differ in {@code exclude} or {@code only}. The
-   * warning cannot tell which of the two differs, because both settings share one hash. The shared
-   * hash lets ssyncd 1.0.0 notice a difference in {@code only}, although it does not know that
-   * setting.
+   * warning cannot tell which of the two differs, because both settings share one hash.
    */
   static final String SELECTION_KEY = "exclude or only";
 
@@ -59,8 +57,8 @@ record FileSetSettingsDigest(List<Integer> settingHashes, String directoryId) {
   /**
    * Returns the {@code exclude} and {@code only} patterns in the form that is hashed. If {@code
    * only} is set, both lists are sorted, because the order of patterns has no effect. If it is not
-   * set, the {@code exclude} patterns keep their configured order, so that the hash equals the one
-   * that ssyncd 1.0.0 computes.
+   * set, the {@code exclude} patterns keep their configured order. Members compare the hash, so
+   * this form must not change.
    */
   private static List<?> normalizedFileFilters(FileSet set) {
     return set.only().isEmpty()

@@ -32,7 +32,6 @@ final class FileSetStateFile {
 
   private static final String RELOADED = "reloaded";
   private static final String AGREED = "agreed.";
-  private static final String UPGRADED = "upgraded";
   private static final String UNPROVEN = "unproven";
   private static final String PROPOSALS = "proposals";
   private static final String MANIFEST = "manifest.";
@@ -160,18 +159,6 @@ final class FileSetStateFile {
     next.keySet().removeIf(key -> key.toString().startsWith(AGREED));
     members.forEach(member -> next.setProperty(AGREED + member, Integer.toString(fileFilterHash)));
     write(next);
-  }
-
-  /** Returns the members that ran a release after 1.1.0 when this member last heard from them. */
-  List<String> upgradedMembers() {
-    String names = properties.getProperty(UPGRADED, "");
-    return names.isEmpty() ? List.of() : List.of(names.split(" ", -1));
-  }
-
-  void saveUpgradedMembers(List<String> members) throws IOException {
-    if (!members.equals(upgradedMembers())) {
-      save(UPGRADED, String.join(" ", members));
-    }
   }
 
   private long readLong(String propertyName) {

@@ -1,6 +1,5 @@
 package io.ssyncd.files.cluster;
 
-import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
 import io.ssyncd.files.FileSetVersion;
@@ -11,16 +10,13 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.ReloadBlockedByLocalEditsException;
-import io.ssyncd.files.TreeEntry;
 import io.ssyncd.log.concurrent.Backoff;
-import io.ssyncd.session.Bytes;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
@@ -346,7 +342,6 @@ final class FileSetVersionInstaller {
     Hash hash = version.manifest();
     FileSetContentStore.LoadedManifest named =
         context.blobFetcher().fetchManifest(name, hash, version.author());
-    throwIfOlderReleaseDeletesVimProbeName(version, named.manifest());
     // A rollback needs the installed files that this version replaces.
     verifyAndRepairBlobs(content -> !named.contentHashes().contains(content));
     int total = named.manifest().entries().size() + 1;
@@ -359,40 +354,6 @@ final class FileSetVersionInstaller {
             version.author(),
             left -> reportProgress(version.number(), total - left));
     return named.manifest();
-  }
-
-  /**
-   * Refuses the deletion that a member publishes if it was downgraded or added with release 1.1.0
-   * or older, because that member's scans overlook every path named {@code 4913}.
-   */
-  private void throwIfOlderReleaseDeletesVimProbeName(FileSetVersion version, Manifest next)
-      throws IOException, FileSetRefusedException {
-    Bytes notice = context.link().notices().get(version.author());
-    FileSetVersion current = context.table().historyOf(name).current();
-    if (version.state() != RolloutState.STAGED
-        || current == null
-        || notice == null
-        || !FileSetPeerStates.isFromReleaseThatIgnoresVimProbeName(notice)) {
-      return;
-    }
-    Set<String> kept = next.byPath().keySet();
-    for (TreeEntry entry :
-        context
-            .blobFetcher()
-            .fetchManifest(name, current.manifest(), current.author())
-            .manifest()
-            .entries()) {
-      if (FileSetContentValidator.hasVimProbeName(entry.path()) && !kept.contains(entry.path())) {
-        throw new FileSetRefusedException(
-            FileSetRefusedException.RefusalReason.UNSAFE,
-            "the version would delete "
-                + entry.path()
-                + ", because the release on "
-                + version.author()
-                + " ignores that name. Upgrade "
-                + version.author());
-      }
-    }
   }
 
   private void reportProgress(long version, int completedWorkUnits) {

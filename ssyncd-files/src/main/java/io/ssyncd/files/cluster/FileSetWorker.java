@@ -60,7 +60,6 @@ final class FileSetWorker implements AutoCloseable {
   private long readMs;
   private boolean matchesLiveVersion;
   private boolean compared;
-  private boolean vimProbeNamePublishable;
   private long scannedVersion = -1;
   private long observeNanos = System.nanoTime();
   private volatile boolean changed;
@@ -280,7 +279,6 @@ final class FileSetWorker implements AutoCloseable {
         if (task != null) {
           task.run();
         }
-        updateVimProbeNameSupport();
         updateLocalEditHistoryIfDue();
         installer.runNextInstallStep();
         copies.deleteRedundantCopies();
@@ -319,15 +317,6 @@ final class FileSetWorker implements AutoCloseable {
         log.error("File set {}: unexpected error. The operation will be retried.", name, e);
         pauseMs = context.timings().refusedRetryDelay().toMillis();
       }
-    }
-  }
-
-  /** Requests a scan when the last member has been upgraded, or an older release has appeared. */
-  private void updateVimProbeNameSupport() {
-    if (selectionGuard.doAllMembersReplicateVimProbeName() != vimProbeNamePublishable) {
-      vimProbeNamePublishable = !vimProbeNamePublishable;
-      tree.setVimProbeNamePublishable(vimProbeNamePublishable);
-      scannedVersion = -1;
     }
   }
 

@@ -144,15 +144,15 @@ final class LocalEditPublisher {
 
   /**
    * Returns whether a refusal says that the check command ran to its end and rejected the files.
-   * The Raft log records a refusal only as text, with the member's name in front. Release 1.0.0
-   * writes "it ended with". An unknown text costs only needless retries.
+   * The Raft log records a refusal only as text, with the member's name in front. An unknown text
+   * costs only needless retries.
    */
   static boolean isRejectionByCheck(List<String> checkCommand, String refusal) {
     return !checkCommand.isEmpty()
         && Pattern.compile(
                 "(\\S+: )?"
                     + Pattern.quote(checkCommand.get(0))
-                    + ": (the program exited with code|it ended with) ")
+                    + ": the program exited with code ")
             .matcher(refusal)
             .lookingAt();
   }

@@ -63,11 +63,11 @@ record SharedFileSetDependencies(
 
   /**
    * Returns why a request to {@code member} failed, for a message that already names the member.
-   * Removes the transport's prefixes and the exception class names that older releases send.
+   * Removes the transport's prefixes and the class names of wrapped exceptions.
    */
   static String remoteErrorMessage(String member, @Nullable Throwable error) {
     String name = Pattern.quote(member);
-    String prefix = name + "( failed)?|the request failed on " + name + "|java\\.[\\w.]+Exception";
+    String prefix = name + "|the request failed on " + name + "|java\\.[\\w.]+Exception";
     return errorMessage(error).replaceFirst("^((" + prefix + "): )+", "");
   }
 }

@@ -82,7 +82,6 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   private @Nullable Manifest lastCheckedManifest;
 
   private volatile List<UnpublishablePath> omitted = List.of();
-  private boolean vimProbeNamePublishable;
 
   /** The result of the last scan; null once this process has changed the directory. */
   private @Nullable FileSetScanResult lastScan;
@@ -185,12 +184,6 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     return omitted;
   }
 
-  @Override
-  public void setVimProbeNamePublishable(boolean publishable) {
-    vimProbeNamePublishable = publishable;
-    scanner.setVimProbeNamePublishable(publishable);
-  }
-
   private FileSetScanResult scanDirectory(ScanDepth depth)
       throws IOException, FileSetRefusedException {
     installer.finishInterruptedVersionInstall();
@@ -260,7 +253,6 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   public Manifest prepareFilesForPublishing(Path from, Manifest before, boolean force)
       throws IOException, FileSetRefusedException {
     FileSetScanner sourceScanner = new FileSetScanner(from, set.path(), excludes, blobs.throttle);
-    sourceScanner.setVimProbeNamePublishable(vimProbeNamePublishable);
     Manifest next = sourceScanner.scan(ScanDepth.ALL_FILES, InstalledVersionMarker.NONE).manifest();
     if (!force) {
       FileToBlobStoreCopier.throwIfMostFilesWereDeleted(

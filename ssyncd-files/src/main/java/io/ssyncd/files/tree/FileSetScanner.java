@@ -58,7 +58,6 @@ final class FileSetScanner {
   private final Map<Integer, String> users = new HashMap<>();
   private final Map<Integer, String> groups = new HashMap<>();
   private final Set<String> loggedReadErrors = new HashSet<>();
-  private boolean vimProbeNamePublishable;
 
   private record CachedEntry(FileStat stat, TreeEntry entry) {}
 
@@ -73,11 +72,6 @@ final class FileSetScanner {
     this.livePath = livePath.toString();
     this.excludes = excludes;
     this.throttle = throttle;
-  }
-
-  /** See {@link io.ssyncd.files.LocalFileSetDirectory#setVimProbeNamePublishable}. */
-  void setVimProbeNamePublishable(boolean publishable) {
-    vimProbeNamePublishable = publishable;
   }
 
   /**
@@ -224,7 +218,8 @@ final class FileSetScanner {
       FileSetScanResult scanResult)
       throws IOException, FileSetRefusedException {
     int type = stat.fileType();
-    boolean hasProbeName = FileSetContentValidator.hasVimProbeName(path);
+    // vim creates an empty file with this name to test whether a directory is writable.
+    boolean hasProbeName = path.equals("4913") || path.endsWith("/4913");
     boolean isProbe = hasProbeName && type == FileStat.FILE && stat.size() == 0;
     // Ignoring a published path would delete it on the other members.
     if ((isProbe || type == FileStat.SOCKET || type == FileStat.PIPE)
@@ -241,11 +236,6 @@ final class FileSetScanner {
     if (hasProbeName) {
       // A cached entry would bypass this decision in the next scan.
       cache.remove(path);
-      if (!vimProbeNamePublishable) {
-        scanResult.withheld.putIfAbsent(path, UnpublishableReason.RESERVED);
-        // The check command must see the path, as it does on the members with an older release.
-        scanResult.ignored.add(path);
-      }
     }
   }
 

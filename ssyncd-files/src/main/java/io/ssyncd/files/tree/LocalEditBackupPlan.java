@@ -12,8 +12,8 @@ import java.nio.file.Path;
 
 /**
  * Specifies how local edits are treated while a file set version is installed. The plan is stored
- * on disk, so that crash recovery makes the same decisions. It has its own file, because the format
- * of the installation's journal file must stay compatible with ssyncd 1.0.0.
+ * on disk, so that crash recovery makes the same decisions. It has its own file, which an
+ * installation's journal from release 1.0.0 lacks.
  *
  * @param backUpUneditedFiles whether even unedited files of the previously installed version are
  *     backed up before they are replaced

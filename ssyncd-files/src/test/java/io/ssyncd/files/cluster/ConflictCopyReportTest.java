@@ -7,7 +7,6 @@ import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.log.ReplicatedLog;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -56,15 +55,6 @@ class ConflictCopyReportTest {
               ""));
     }
     return states;
-  }
-
-  @Test
-  void decodesOldResponseFormatThatLacksConflictCopyReports() throws Exception {
-    SortedMap<String, FileSetMemberState> none = states(1, ConflictCopyReport.NONE);
-    byte[] empty = FileSetMemberState.encode(none);
-    byte[] released = Arrays.copyOf(empty, empty.length - Integer.BYTES - 1 - Short.BYTES);
-    assertThat(FileSetMemberState.decode(released)).isEqualTo(none);
-    assertThat(FileSetMemberState.encode(states(1, report("a", 1)))).startsWith(released);
   }
 
   @Test

@@ -57,8 +57,6 @@ final class FakeHost {
   /** The paths that this host reports as excluded from publishing. */
   volatile List<UnpublishablePath> withheld = List.of();
 
-  volatile boolean vimProbeNamePublishable;
-
   volatile RefusalReason scanRefusalReason = RefusalReason.UNSAFE;
 
   /** If set, staging a version fails with this exception. */
@@ -485,11 +483,6 @@ final class FakeHost {
 
     @Override
     public void recordLocalEditsInHistory() {}
-
-    @Override
-    public void setVimProbeNamePublishable(boolean publishable) {
-      vimProbeNamePublishable = publishable;
-    }
 
     @Override
     public List<UnpublishablePath> pathsWithheldFromPublishing() {

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.files.FileSetVersion.RolloutState;
+import io.ssyncd.node.ClusterLink;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -60,64 +60,13 @@ class FileFilterConsistencyCheckTest {
   }
 
   @Test
-  void publishesName4913OnlyWhileAllMembersAreUpgraded() throws Exception {
-    try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "c")) {
-      cluster.olderReleases = Set.of("c");
+  void publishesANoticeThatIsLongEnoughForRelease130() throws Exception {
+    try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w")) {
       cluster.start();
       cluster.editAndPublish("a", "index", "hello");
-      awaitThat("a has stored that b is upgraded", () -> upgradedMembers(cluster).contains("b"));
-      assertThat(cluster.host("a").vimProbeNamePublishable).isFalse();
-
-      cluster.kill("c");
-      cluster.olderReleases = Set.of();
-      cluster.restart("c");
-      awaitThat("a publishes 4913", () -> cluster.host("a").vimProbeNamePublishable);
-
-      cluster.kill("c");
-      cluster.kill("a");
-      cluster.host("a").vimProbeNamePublishable = false;
-      cluster.restart("a");
-      awaitThat("a remembers c", () -> cluster.host("a").vimProbeNamePublishable);
-
-      cluster.olderReleases = Set.of("c");
-      cluster.restart("c");
-      awaitThat("a notices the downgrade", () -> !cluster.host("a").vimProbeNamePublishable);
-    }
-  }
-
-  private static List<String> upgradedMembers(FilesCluster cluster) {
-    return new FileSetStateFile(cluster.stateDirectory("a").resolve(SET + ".set"))
-        .upgradedMembers();
-  }
-
-  @Test
-  void refusesDeletionOfName4913OnlyFromOlderRelease() throws Exception {
-    try (FilesCluster cluster = new FilesCluster(dir, false, "a", "b", "w")) {
-      cluster.olderReleases = Set.of("b");
-      cluster.start();
-      cluster.host("a").edit("index", "hello");
-      cluster.editAndPublish("a", "4913", "order");
-      cluster.awaitCurrentVersion("b");
-      awaitThat(
-          "a has the notice of b",
-          () ->
-              cluster
-                  .sets("a")
-                  .localFileSetsOrThrow()
-                  .sharedDependencies()
-                  .link()
-                  .notices()
-                  .containsKey("b"));
-
-      cluster.host("b").delete("4913");
-      assertThat(cluster.publish("b").join().why())
-          .startsWith("a: the version would delete 4913")
-          .endsWith("Upgrade b");
-      assertThat(cluster.host("a").liveFiles()).containsEntry("4913", "order");
-
-      cluster.awaitCurrentVersion("a");
-      cluster.host("a").delete("4913");
-      assertThat(cluster.publish("a").join().state()).isEqualTo(RolloutState.PROVEN);
+      ClusterLink link = cluster.sets("a").localFileSetsOrThrow().sharedDependencies().link();
+      awaitThat("a has the notice of b", () -> link.notices().containsKey("b"));
+      assertThat(link.notices().get("b").length()).isEqualTo(9);
     }
   }
 }

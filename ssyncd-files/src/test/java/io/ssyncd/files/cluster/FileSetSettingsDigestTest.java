@@ -26,10 +26,6 @@ class FileSetSettingsDigestTest {
         .containsExactly("path", "reload", "keep");
   }
 
-  /**
-   * Release 1.0.0 does not know the {@code only} setting, but refuses to publish while its hash of
-   * {@code exclude} differs from another member's.
-   */
   @Test
   void settingsHashChangesWhenIncludePatternsAreSet() {
     List<String> none = List.of();

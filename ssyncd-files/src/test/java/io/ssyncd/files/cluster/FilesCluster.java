@@ -9,22 +9,16 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.TestCluster;
-import io.ssyncd.session.Bytes;
-import java.lang.reflect.InvocationHandler;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.UnaryOperator;
 
 /**
  * An in-process test cluster that replicates one file set, {@code web}. Members whose names start
@@ -59,9 +53,6 @@ final class FilesCluster implements AutoCloseable {
    * to members started afterwards.
    */
   List<String> only = List.of();
-
-  /** The members that identify themselves like release 1.1.0 after their next start. */
-  Set<String> olderReleases = Set.of();
 
   FilesCluster(Path directory, boolean autoPublish, String... names) throws LogRefusedException {
     this.directory = directory;
@@ -108,37 +99,7 @@ final class FilesCluster implements AutoCloseable {
         new FileSetClusterService(
             sets, set -> process.reopenWith(set), process, stateDirectory(name), TUNING);
     files.put(name, service);
-    return List.of(olderReleases.contains(name) ? withNoticesOfOlderRelease(service) : service);
-  }
-
-  private static ClusterService withNoticesOfOlderRelease(ClusterService service) {
-    return withArgumentMapped(
-        ClusterService.class,
-        service,
-        "start",
-        link ->
-            withArgumentMapped(
-                ClusterLink.class,
-                (ClusterLink) link,
-                "publish",
-                notice -> Bytes.of(((Bytes) notice).toArray(), 0, 8)));
-  }
-
-  /** Returns a proxy that replaces the first argument of one method. */
-  private static <T> T withArgumentMapped(
-      Class<T> type, T target, String methodName, UnaryOperator<Object> mapper) {
-    InvocationHandler handler =
-        (proxy, method, arguments) -> {
-          if (method.getName().equals(methodName)) {
-            arguments[0] = mapper.apply(arguments[0]);
-          }
-          try {
-            return method.invoke(target, arguments);
-          } catch (InvocationTargetException e) {
-            throw e.getCause();
-          }
-        };
-    return type.cast(Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, handler));
+    return List.of(service);
   }
 
   /**

@@ -97,7 +97,6 @@ class RefusalRetryTest {
       value = {
         "true  | /bin/check: the program exited with code 1: line 3",
         "true  | lb2: /bin/check: the program exited with code 1",
-        "true  | lb2: /bin/check: it ended with 1: line 3",
         "false | lb2: /bin/check: the program timed out after 50000 ms and was killed",
         "false | lb2: /bin/check: the program was killed by signal 9",
         "false | lb2: /bin/check was killed because the daemon is stopping",

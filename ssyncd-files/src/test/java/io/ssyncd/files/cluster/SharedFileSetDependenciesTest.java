@@ -17,7 +17,7 @@ class SharedFileSetDependenciesTest {
         "",
         "lb2: ",
         "lb2: the request failed on lb2: ",
-        "lb2: lb2 failed: java.util.concurrent.CompletionException: java.io.IOException: "
+        "the request failed on lb2: java.util.concurrent.CompletionException: java.io.IOException: "
       })
   void stripsMemberPrefixesAndExceptionNamesFromRemoteError(String prefix) {
     Exception failure = new CompletionException(new IOException(prefix + "/srv/lb2: disk full"));

@@ -243,8 +243,6 @@ class WithheldPathsTest {
   @Test
   void replicatesName4913ExceptForTheEmptyFileOfVim() throws Exception {
     host.write("users/4913/avatar.png", "b").write("ids/4913", "id").write("4913", "");
-    host.tree().setVimProbeNamePublishable(true);
-    other.tree().setVimProbeNamePublishable(true);
 
     Manifest next = host.collect();
     other.applyVersion(8, next, host);
@@ -256,12 +254,5 @@ class WithheldPathsTest {
     assertThat(other.write("ids/4913", "").collect().byPath().get("ids/4913").size())
         .as("emptying a published file does not delete it")
         .isZero();
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"4913/avatar.png", "4913"})
-  void withholdsName4913UntilAllMembersAreUpgraded(String path) throws Exception {
-    host.write(path, "b").write("certs/4913", "");
-    assertOnlyOtherEditIsPublished("4913", UnpublishableReason.RESERVED);
   }
 }
