@@ -16,7 +16,7 @@ import java.util.TreeMap;
  *
  * <ul>
  *   <li>The first byte is 0 for a replica, 1 for the writable copy, and 2 for a writable copy with
- *       unreplicated mounts or subvolumes. Release 1.0.0 reads 2 as 1.
+ *       unreplicated mounts or subvolumes.
  *   <li>The second byte is 0 if replication works, 1 if it fails, and 2 if it fails and the member
  *       has no complete snapshot.
  * </ul>

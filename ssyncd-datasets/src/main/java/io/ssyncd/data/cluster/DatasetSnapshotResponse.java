@@ -2,7 +2,6 @@ package io.ssyncd.data.cluster;
 
 import io.ssyncd.data.Generation;
 import java.io.DataInput;
-import java.io.EOFException;
 import java.io.IOException;
 
 /**
@@ -23,12 +22,6 @@ record DatasetSnapshotResponse(Generation newest, boolean hasUnreplicatedMountsO
 
   static DatasetSnapshotResponse decode(byte[] response) throws IOException {
     DataInput in = DatasetCodec.openMessageForReading(response);
-    Generation newest = DatasetCodec.readGeneration(in);
-    try {
-      return new DatasetSnapshotResponse(newest, in.readBoolean());
-    } catch (EOFException e) {
-      // The response ended early: ssyncd 1.0.0 does not send the last field.
-      return new DatasetSnapshotResponse(newest, /* hasUnreplicatedMountsOrSubvolumes= */ false);
-    }
+    return new DatasetSnapshotResponse(DatasetCodec.readGeneration(in), in.readBoolean());
   }
 }

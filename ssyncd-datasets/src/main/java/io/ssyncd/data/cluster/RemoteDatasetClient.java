@@ -25,8 +25,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>RELEASE asks the former leader to hand over the dataset. It takes the new leader's epoch
  *       (i64) and dataset metadata, and returns the same as OFFER.
  *   <li>SNAPSHOT asks the leader to take a snapshot. It returns the newest snapshot, and a flag
- *       (u8) that says whether the dataset has unreplicated nested mounts or subvolumes. ssyncd
- *       1.0.0 omits the flag.
+ *       (u8) that says whether the dataset has unreplicated nested mounts or subvolumes.
  *   <li>SEND takes a path, a base snapshot and a resume token. It returns the raw send stream of
  *       the last offered snapshot, without a format version.
  * </ul>
@@ -38,8 +37,8 @@ final class RemoteDatasetClient implements AutoCloseable {
   static final int SEND = 4;
 
   /**
-   * Set in the request type if the cluster's identity follows the dataset name. A cluster has an
-   * identity only once all of its members can read this.
+   * Set in the request type if the cluster's identity follows the dataset name. It is unset until
+   * the cluster has an identity.
    */
   static final int WITH_IDENTITY = 0x80;
 

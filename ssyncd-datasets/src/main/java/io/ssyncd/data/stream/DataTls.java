@@ -82,8 +82,7 @@ final class DataTls {
   /**
    * Makes the handshake select AES only if both members have {@link NativeAesGcm}, because the
    * JDK's AES takes five times as long as its ChaCha20 without the C2 JIT compiler. A server with
-   * native AES follows the client's preference. Any other server, including release 1.0.0, selects
-   * ChaCha20.
+   * native AES follows the client's preference. Any other server selects ChaCha20.
    */
   static void setCipherPreference(SSLSocket socket, boolean nativeAes) {
     SSLParameters parameters = socket.getSSLParameters();

@@ -13,15 +13,7 @@ class DatasetSnapshotResponseTest {
       new Generation(new DatasetSnapshot(new GenerationName(7, 2), "id", 0), 1, 2, 3);
 
   @Test
-  void decodesResponseInOlderFormat() throws IOException {
-    byte[] response = DatasetCodec.encodeWithFormatByte(out -> DatasetCodec.write(out, NEWEST));
-
-    assertThat(DatasetSnapshotResponse.decode(response))
-        .isEqualTo(new DatasetSnapshotResponse(NEWEST, false));
-  }
-
-  @Test
-  void encodesNewFieldLastSoOlderMembersCanReadResponse() throws IOException {
+  void encodesTheGenerationAndThenTheFlag() throws IOException {
     DatasetSnapshotResponse result = new DatasetSnapshotResponse(NEWEST, true);
 
     assertThat(DatasetCodec.readGeneration(DatasetCodec.openMessageForReading(result.encode())))
