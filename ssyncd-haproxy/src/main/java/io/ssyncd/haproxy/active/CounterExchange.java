@@ -53,7 +53,7 @@ public final class CounterExchange {
   /** The first byte of a request. */
   public static final byte REQUEST_TYPE = 1;
 
-  /** Once set, this bit stays set, so release 1.2.0 sees only a rising sequence number. */
+  /** Once set, this bit stays set, so the sequence number still only rises. */
   private static final long COMPLETE = 1L << 62;
 
   private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);

@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
  * response: 2 | one index into {@link #VOTES} for each key, u8
  * </pre>
  *
- * <p>Any other response counts as no vote. That of release 1.2.0 is empty or starts with 0.
+ * <p>Any other response counts as no vote.
  */
 public final class LossPoll implements Runnable {
   /** The first byte of a request and of its response. */

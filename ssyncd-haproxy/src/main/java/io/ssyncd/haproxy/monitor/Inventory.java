@@ -32,8 +32,9 @@ import org.jspecify.annotations.Nullable;
  * @param formerServers servers that this balancer lacks, but that replicated entries still name
  * @param rules the rules of the replicated tables; null if they are unknown
  * @param activeActive whether {@code haproxy.mode} is active-active
- * @param establishedServices see {@link LocalServices}; empty from release 1.2.0
- * @param backends null from releases before 2.0.0, and if HAProxy has no commands for backends
+ * @param establishedServices see {@link LocalServices}; omitted from the encoding if it is empty
+ *     and no field follows
+ * @param backends null from release 1.3.0, and if HAProxy has no commands for backends
  */
 public record Inventory(
     SortedMap<String, Integer> tableSizes,

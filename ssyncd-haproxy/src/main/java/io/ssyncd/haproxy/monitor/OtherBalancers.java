@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param leading whether this member is the leader
  * @param leader the leader, or the last one during an election
- * @param silent the reachable balancers that have not sent an inventory, such as older releases
+ * @param silent the reachable balancers that have not sent an inventory yet
  */
 record OtherBalancers(
     boolean leading,

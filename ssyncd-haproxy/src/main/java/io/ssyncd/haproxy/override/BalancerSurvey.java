@@ -131,9 +131,7 @@ public final class BalancerSurvey {
           new Decoder(runtime.await(response, Duration.ofNanos(deadline - runtime.nanoTime())));
       return from.hasRemaining()
           ? new Report(Outcome.valueOf(from.getName()), from.getName())
-          : new Report(
-              Outcome.UNKNOWN,
-              "its daemon is starting, lacks haproxy.server-states, or runs ssyncd 1.2.0");
+          : new Report(Outcome.UNKNOWN, "its daemon is starting, or lacks haproxy.server-states");
     } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
       return new Report(Outcome.UNKNOWN, "its daemon does not respond");
     }

@@ -40,9 +40,7 @@ record OverrideRecord(
     List<String> supersededOn) {
   private static final int VERSION = 1;
 
-  /**
-   * A flag in {@code alsoReplaces}, which is the only field that a leader of release 1.2.0 merges.
-   */
+  /** The value in {@code alsoReplaces} that is no hash, but means {@link #isReplacedAtOrigin}. */
   private static final long REPLACED_AT_ORIGIN = 0;
 
   /** The length of a SHA-256 hash in hexadecimal. */

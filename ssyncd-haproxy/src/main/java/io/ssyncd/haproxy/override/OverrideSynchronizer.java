@@ -445,7 +445,7 @@ final class OverrideSynchronizer implements AutoCloseable {
     } else if (nowNanos - Math.max(replicatedNanos, sender.progressNanos()) >= GRACE.toNanos()) {
       to.add(
           HaproxyWarning.HAPROXY_OVERRIDES_UNREPLICATED,
-          "Run-time changes are in force on this balancer only (pending: %d). If there is a quorum, check that the leader sets %s, that all members run release 1.2.0, and that the record limit is not reached."
+          "Run-time changes are in force on this balancer only (pending: %d). If there is a quorum, check that the leader sets %s, and that the record limit is not reached."
               .formatted(ledger.pendingCount(), config.settingName()),
           Readiness.catchingUp(
               "the other balancers have not received this one's run-time changes",

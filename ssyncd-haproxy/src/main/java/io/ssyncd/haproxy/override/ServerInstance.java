@@ -58,12 +58,11 @@ record ServerInstance(String target, long lastAbsentMs, long foundMs, Cause caus
   }
 
   /**
-   * Records this server in fields that release 1.2.0 stores, but ignores for servers. {@code
-   * previous} gets the target, a number that tells this change from an equal one, and {@link
-   * #followsAddition}. {@code line} gets the server's age in seconds, rounded up, or 0 if that is
-   * unknown.
+   * Records this server in the fields that give a map entry's position. {@code previous} gets the
+   * target, a number that tells this change from an equal one, and {@link #followsAddition}. {@code
+   * line} gets the server's age in seconds, rounded up, or 0 if that is unknown.
    *
-   * @param withTarget false if the override must apply at any address, like those of 1.2.0
+   * @param withTarget false if the override must apply at any address
    */
   Occurrence stamp(Occurrence setting, boolean withTarget, ServerSetting.Read read) {
     long nowMs = read.nowMs();

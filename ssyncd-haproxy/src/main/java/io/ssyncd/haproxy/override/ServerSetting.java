@@ -318,7 +318,7 @@ final class ServerSetting {
       commanded = newValue;
       commandedMs = read.nowMs();
       changedBeforeFirstRead = read.first();
-      // A local server can still have an override from release 1.2.0 or from other settings. Its
+      // A local server can still have an override from before it became local. Its
       // changes are then replicated, or the other balancers would keep that override for ever.
       if (reach == Reach.NONE && (unmanaged || value.equals(configured))) {
         unmanaged = true;

@@ -68,7 +68,7 @@ class ReleasedActiveActiveTest {
   }
 
   @ParameterizedTest
-  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
   void acceptsProposals(String release) throws IOException {
     Map<String, Bytes> recorded = RecordedBytes.read(release, FILE);
     OpaqueRecord held = StickEntryCodec.encode(BEFORE);
@@ -79,7 +79,7 @@ class ReleasedActiveActiveTest {
   }
 
   @ParameterizedTest
-  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
   void sumsCounters(String release) throws IOException {
     try (Balancer receiver = new Balancer()) {
       byte[] request = RecordedBytes.read(release, FILE).get("counters").toArray();

@@ -6,7 +6,6 @@ import io.ssyncd.haproxy.admin.Server;
 import io.ssyncd.haproxy.admin.StickRules;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.RecordedBytes;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -78,14 +77,14 @@ class ReleasedInventoryTest {
   }
 
   @ParameterizedTest
-  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
   void decodesTheResponse(String release) throws IOException {
     assertThat(Inventory.decode(withoutChecksum(recorded(release)))).isEqualTo(sample());
   }
 
   /** The compressed bytes depend on the version of zlib, so they are not compared. */
   @ParameterizedTest
-  @MethodSource(EarlierReleases.SINCE_1_2_0)
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
   void sendsTheSameResponse(String release) throws IOException {
     byte[] response = respond(-1);
     assertThat(inflate(withoutChecksum(response)))

@@ -63,11 +63,18 @@ class ReleasedOverridesTest {
 
   @ParameterizedTest
   @MethodSource(EarlierReleases.SINCE_1_2_0)
-  void decodesOverridesAndProposals(String release) throws IOException {
+  void decodesOverrides(String release) throws IOException {
     Map<String, Bytes> recorded = RecordedBytes.read(release, FILE);
     OpaqueKey key = new OpaqueKey(MAP, recorded.get("key"));
     assertThat(OverrideRecord.of(new OpaqueRecord(key, AT_MS, recorded.get("override"))))
         .isEqualTo(OVERRIDE);
+  }
+
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
+  void decodesProposals(String release) throws IOException {
+    Map<String, Bytes> recorded = RecordedBytes.read(release, FILE);
+    OpaqueKey key = new OpaqueKey(MAP, recorded.get("key"));
     for (String type : TYPES) {
       assertThat(Proposal.of(new OpaqueRecord(key, AT_MS, recorded.get("proposal-" + type))))
           .isEqualTo(proposal(type));
