@@ -1,6 +1,7 @@
 package io.ssyncd.directories.replica;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.directories.index.DirectoryIndex;
@@ -10,6 +11,8 @@ import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.RecordedBytes;
+import java.io.ByteArrayInputStream;
+import java.io.DataInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -127,6 +130,25 @@ class ReleasedDirectoryTest extends ClusterFixture {
     }
     startAfterUpgradeFrom(release);
     assertRestoresKeptFiles();
+  }
+
+  @Test
+  void rejectsAPollOrAPageThatEndsEarlyAndKeepsReplicating() throws Exception {
+    cluster.start();
+    byte[] poll = Protocol.request(Protocol.POLL, out -> out.write(new byte[6 * Long.BYTES]));
+    byte[] page = DirectoryRecorder.respond(a, Bytes.of(poll));
+    int trailerBytes = 2 + 3 * Long.BYTES;
+
+    assertThatIOException()
+        .isThrownBy(() -> DirectoryRecorder.respond(a, Bytes.of(poll, 0, 1 + 4 * Long.BYTES)));
+    assertThatIOException()
+        .isThrownBy(
+            () ->
+                Feed.Page.readFrom(
+                    new DataInputStream(
+                        new ByteArrayInputStream(page, 0, page.length - trailerBytes))));
+    a.write("later", "x");
+    LocalCluster.until(() -> b.has("later"));
   }
 
   private void assertRestoresKeptFiles() throws IOException {
