@@ -1,39 +1,55 @@
 package io.ssyncd.daemon.files;
 
+import com.github.difflib.DiffUtils;
+import com.github.difflib.UnifiedDiffUtils;
+import com.github.difflib.algorithm.Change;
+import com.github.difflib.algorithm.DiffAlgorithmListener;
+import com.github.difflib.patch.DeltaType;
+import com.github.difflib.patch.Patch;
+import com.google.common.collect.Lists;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CancellationException;
 
 /**
- * Compares two texts line by line, in a format similar to {@code diff -u}. If the differing region
- * is very large, the whole region is shown as replaced, which bounds time and memory.
+ * Compares two texts in the format of {@code diff -u}, with the new text's line number as the
+ * header of a hunk. If a minimal diff is too costly, the differing region is shown as replaced.
  */
 final class LineDiff {
   private static final int CONTEXT_LINES = 3;
-  private static final int MAX_LCS_CELLS = 1_000_000;
 
-  private final List<String> before;
-  private final List<String> after;
-  private final List<String> lines = new ArrayList<>();
+  /** Myers's algorithm needs up to edits × edits nodes, and edits × lines comparisons. */
+  private static final int MAX_EDITS = 1_500;
 
-  /** For each element of {@link #lines}, whether the line is the same in both texts. */
-  private final List<Boolean> unchanged = new ArrayList<>();
+  private static final long MAX_COMPARISONS = 20_000_000;
 
-  private LineDiff(List<String> before, List<String> after) {
-    this.before = before;
-    this.after = after;
-  }
+  private LineDiff() {}
 
   /** Returns the lines of the diff, or an empty list if the texts are equal. */
-  static List<String> diff(String before, String after) {
-    LineDiff diff = new LineDiff(splitLines(before), splitLines(after));
-    diff.computeDiffLines();
-    return diff.formatHunks();
+  static List<String> diff(String beforeText, String afterText) {
+    List<String> before = splitLines(beforeText);
+    List<String> after = splitLines(afterText);
+    Patch<String> patch;
+    try {
+      patch = DiffUtils.diff(before, after, new CostLimit(before.size() + after.size()));
+    } catch (CancellationException tooCostly) {
+      int head = commonPrefixLength(before, after);
+      int tail =
+          commonPrefixLength(
+              Lists.reverse(before.subList(head, before.size())),
+              Lists.reverse(after.subList(head, after.size())));
+      Change all =
+          new Change(DeltaType.CHANGE, head, before.size() - tail, head, after.size() - tail);
+      patch = Patch.generate(before, after, List.of(all));
+    }
+    return UnifiedDiffUtils.generateUnifiedDiff("", "", before, patch, CONTEXT_LINES).stream()
+        .skip(2) // The names of the files.
+        .map(
+            line -> line.startsWith("@@") ? line.replaceFirst(".*\\+(\\d+).*", "@@ line $1") : line)
+        .toList();
   }
 
-  /**
-   * Splits the text into lines. A last line without a newline is marked, so that it differs from
-   * the same line with a newline.
-   */
+  /** Marks a last line without a newline, so that it differs from the same line with one. */
   private static List<String> splitLines(String text) {
     List<String> lines = new ArrayList<>(text.lines().toList());
     if (!text.isEmpty() && !text.endsWith("\n")) {
@@ -42,96 +58,27 @@ final class LineDiff {
     return lines;
   }
 
-  private void computeDiffLines() {
-    int head = 0;
-    int least = Math.min(before.size(), after.size());
-    while (head < least && before.get(head).equals(after.get(head))) {
-      head++;
+  private static int commonPrefixLength(List<String> one, List<String> other) {
+    int length = 0;
+    while (length < Math.min(one.size(), other.size())
+        && one.get(length).equals(other.get(length))) {
+      length++;
     }
-    int tail = 0;
-    while (tail < least - head
-        && before.get(before.size() - 1 - tail).equals(after.get(after.size() - 1 - tail))) {
-      tail++;
-    }
-    before.subList(0, head).forEach(line -> addDiffLine(' ', line));
-    diffByLongestCommonSubsequence(
-        before.subList(head, before.size() - tail), after.subList(head, after.size() - tail));
-    before.subList(before.size() - tail, before.size()).forEach(line -> addDiffLine(' ', line));
+    return length;
   }
 
-  /**
-   * Compares the lines between the common prefix and the common suffix, using their longest common
-   * subsequence.
-   */
-  private void diffByLongestCommonSubsequence(List<String> oldLines, List<String> newLines) {
-    int i = 0;
-    int k = 0;
-    if ((long) (oldLines.size() + 1) * (newLines.size() + 1) <= MAX_LCS_CELLS) {
-      int[][] common = longestCommonSubsequenceLengths(oldLines, newLines);
-      while (i < oldLines.size() && k < newLines.size()) {
-        if (oldLines.get(i).equals(newLines.get(k))) {
-          addDiffLine(' ', oldLines.get(i++));
-          k++;
-        } else if (common[i + 1][k] >= common[i][k + 1]) {
-          addDiffLine('-', oldLines.get(i++));
-        } else {
-          addDiffLine('+', newLines.get(k++));
-        }
+  private record CostLimit(long lines) implements DiffAlgorithmListener {
+    @Override
+    public void diffStep(int edits, int maxEdits) {
+      if (edits > MAX_EDITS || edits * lines > MAX_COMPARISONS) {
+        throw new CancellationException();
       }
     }
-    oldLines.subList(i, oldLines.size()).forEach(line -> addDiffLine('-', line));
-    newLines.subList(k, newLines.size()).forEach(line -> addDiffLine('+', line));
-  }
 
-  /**
-   * Returns a table whose cell [i][k] is the length of the longest common subsequence of the
-   * suffixes that start at i and k.
-   */
-  private static int[][] longestCommonSubsequenceLengths(
-      List<String> oldLines, List<String> newLines) {
-    int[][] common = new int[oldLines.size() + 1][newLines.size() + 1];
-    for (int i = oldLines.size() - 1; i >= 0; i--) {
-      for (int k = newLines.size() - 1; k >= 0; k--) {
-        common[i][k] =
-            oldLines.get(i).equals(newLines.get(k))
-                ? common[i + 1][k + 1] + 1
-                : Math.max(common[i + 1][k], common[i][k + 1]);
-      }
-    }
-    return common;
-  }
+    @Override
+    public void diffStart() {}
 
-  private void addDiffLine(char sign, String line) {
-    lines.add(sign + line);
-    unchanged.add(sign == ' ');
-  }
-
-  /**
-   * Returns the changed lines with their context. Each hunk starts with a header that gives its
-   * line number.
-   */
-  private List<String> formatHunks() {
-    boolean[] shown = new boolean[lines.size()];
-    for (int i = 0; i < lines.size(); i++) {
-      if (!unchanged.get(i)) {
-        for (int k = Math.max(0, i - CONTEXT_LINES);
-            k <= Math.min(lines.size() - 1, i + CONTEXT_LINES);
-            k++) {
-          shown[k] = true;
-        }
-      }
-    }
-    List<String> hunks = new ArrayList<>();
-    int line = 1;
-    for (int i = 0; i < lines.size(); i++) {
-      if (shown[i]) {
-        if (i == 0 || !shown[i - 1]) {
-          hunks.add("@@ line " + line);
-        }
-        hunks.add(lines.get(i));
-      }
-      line += lines.get(i).charAt(0) == '-' ? 0 : 1;
-    }
-    return hunks;
+    @Override
+    public void diffEnd() {}
   }
 }

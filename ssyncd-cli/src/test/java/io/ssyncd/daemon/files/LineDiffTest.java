@@ -75,7 +75,18 @@ class LineDiffTest {
     return after;
   }
 
-  /** A minimal diff of these texts would need a table of 10^10 cells. */
+  @Test
+  void largeInsertionKeepsOnlyItsContext() {
+    List<String> diff = LineDiff.diff(lines(1, 50) + lines(9_001, 9_050), lines(1, 9_050));
+    assertThat(diff).startsWith("@@ line 48", " 48").endsWith(" 9003").hasSize(1 + 6 + 8_950);
+  }
+
+  @Test
+  void fewChangesInALargeFileStayMinimal() {
+    assertThat(LineDiff.diff(lines(1, 40_000), lines(2, 39_999))).hasSize(2 * (1 + 3 + 1));
+  }
+
+  /** A minimal diff of these texts would take 10^10 steps. */
   @Test
   void largeUnrelatedTextsFallBackToFullReplacement() {
     List<String> diff = LineDiff.diff(lines(1, 100_000), lines(200_000, 300_000));
