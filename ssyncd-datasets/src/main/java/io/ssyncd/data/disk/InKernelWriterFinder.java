@@ -2,6 +2,7 @@ package io.ssyncd.data.disk;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.ssyncd.log.io.MountInfo;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -11,8 +12,6 @@ import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,7 +26,6 @@ final class InKernelWriterFinder {
 
   private static final Logger log = LoggerFactory.getLogger(InKernelWriterFinder.class);
   private static final Path BLOCK_DEVICES = Path.of("/sys/block");
-  private static final Pattern UPPER_DIRECTORY = Pattern.compile(" - overlay .*,upperdir=(/[^,]*)");
 
   /**
    * A kernel component, such as a loop device, and the file or directory that it writes to.
@@ -58,19 +56,13 @@ final class InKernelWriterFinder {
     return users;
   }
 
-  /**
-   * Returns the overlay mounts and their upper directories, given the content of a {@code
-   * /proc/PID/mountinfo} file.
-   */
-  static List<KernelFileWriter> parseOverlayMounts(String mountinfo) {
+  /** Returns the overlay mounts and their upper directories. */
+  static List<KernelFileWriter> findOverlays(List<MountInfo> mounts) {
     List<KernelFileWriter> users = new ArrayList<>();
-    for (String line : mountinfo.lines().toList()) {
-      Matcher upper = UPPER_DIRECTORY.matcher(line);
-      if (upper.find()) {
-        users.add(
-            new KernelFileWriter(
-                "the overlay at " + ProcMountInfoReader.parseMountPoint(line),
-                ProcMountInfoReader.unescape(upper.group(1))));
+    for (MountInfo mount : mounts) {
+      String upper = mount.option("upperdir").orElse("");
+      if (mount.type().equals("overlay") && upper.startsWith("/")) {
+        users.add(new KernelFileWriter("the overlay at " + mount.mountPoint(), upper));
       }
     }
     return users;
@@ -92,7 +84,7 @@ final class InKernelWriterFinder {
     List<String> own = literalAndResolvedPaths(directory.toString());
     Set<String> exports = new LinkedHashSet<>();
     for (String line : text.lines().filter(each -> each.startsWith("/")).toList()) {
-      String export = ProcMountInfoReader.unescape(line.split("\\s", -1)[0]);
+      String export = MountInfo.unescape(line.split("\\s", -1)[0]);
       for (String root : literalAndResolvedPaths(export)) {
         if (own.stream().anyMatch(each -> each.startsWith(root) || root.startsWith(each))) {
           exports.add(export);

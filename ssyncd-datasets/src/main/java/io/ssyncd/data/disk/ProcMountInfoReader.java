@@ -1,24 +1,20 @@
 package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.log.io.MountInfo;
 import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * Reads this process's mount table. Mount boundaries matter because files cannot be renamed across
  * them.
  */
 final class ProcMountInfoReader {
-  private static final Pattern OCTAL = Pattern.compile("\\\\([0-3][0-7]{2})");
-
   private ProcMountInfoReader() {}
 
   /**
@@ -29,9 +25,8 @@ final class ProcMountInfoReader {
       throw DatasetException.refused(directory + " does not exist. Check that its disk is mounted");
     }
     String real = directory.toRealPath() + "/";
-    return readMountInfo("self")
-        .lines()
-        .map(line -> parseMountPoint(line) + "/")
+    return MountInfo.readOwn().stream()
+        .map(mount -> mount.mountPoint() + "/")
         .filter(real::startsWith)
         .max(Comparator.comparingInt(String::length))
         .orElse("/");
@@ -43,9 +38,8 @@ final class ProcMountInfoReader {
    */
   static List<String> mountPointsWithin(Path path) throws IOException {
     String top = resolveSymlinksInParentPath(path) + "/";
-    return readMountInfo("self")
-        .lines()
-        .map(ProcMountInfoReader::parseMountPoint)
+    return MountInfo.readOwn().stream()
+        .map(MountInfo::mountPoint)
         .filter(point -> (point + "/").startsWith(top))
         .distinct()
         .toList();
@@ -72,47 +66,24 @@ final class ProcMountInfoReader {
     return file.exists() ? file.getCanonicalPath() : path;
   }
 
-  /** Returns the mount point in a line of {@code /proc/PID/mountinfo}. */
-  static String parseMountPoint(String line) {
-    return unescape(line.split(" ", -1)[4]);
-  }
-
-  /** Decodes the octal escapes of mount and export tables. */
-  static String unescape(String field) {
-    return OCTAL
-        .matcher(field)
-        .replaceAll(
-            code ->
-                Matcher.quoteReplacement(Character.toString(Integer.parseInt(code.group(1), 8))));
-  }
-
   /**
    * Returns whether mounts made by this process would be invisible to the host, as in a systemd
    * sandbox.
    */
   static boolean areMountsHiddenFromHost() throws IOException {
     return Files.isReadable(Path.of("/proc/1/mountinfo"))
-        && areMountsHiddenFromHost(readMountInfo("self"), readMountInfo("1"));
+        && areMountsHiddenFromHost(MountInfo.readOwn(), MountInfo.read(Path.of("/proc/1")));
   }
 
   /**
    * Returns whether mounts made by this process are invisible to the host. That is the case if this
    * process's root mount differs from the host's and has "slave" propagation. Such a mount receives
    * the host's mount events, but sends none back.
-   *
-   * @param ownMountInfo the content of this process's mountinfo file
-   * @param hostMountInfo the content of the mountinfo file of PID 1
    */
-  static boolean areMountsHiddenFromHost(String ownMountInfo, String hostMountInfo) {
-    return ownMountInfo
-        .lines()
-        .filter(line -> line.split(" ", -1)[4].equals("/"))
-        .anyMatch(
-            root -> root.contains(" master:") && hostMountInfo.lines().noneMatch(root::equals));
-  }
-
-  private static String readMountInfo(String pidOrSelf) throws IOException {
-    return new String(
-        Files.readAllBytes(Path.of("/proc", pidOrSelf, "mountinfo")), StandardCharsets.UTF_8);
+  static boolean areMountsHiddenFromHost(List<MountInfo> own, List<MountInfo> host) {
+    return own.stream()
+        .filter(mount -> mount.mountPoint().equals("/") && !host.contains(mount))
+        .flatMap(root -> root.propagation().stream())
+        .anyMatch(field -> field.startsWith("master:"));
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.data.disk;
 
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.log.io.MountInfo;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.math.BigInteger;
@@ -37,7 +38,7 @@ final class SubvolumeWriterFinder {
    * The contents of the mount tables already searched, so that a table shared by all processes of a
    * namespace is searched only once.
    */
-  private final Set<String> searchedMountTables = new HashSet<>();
+  private final Set<List<MountInfo>> searchedMountTables = new HashSet<>();
 
   private SubvolumeWriterFinder(Path subvolume, long subvolumeId) throws IOException {
     this.device = Files.getAttribute(subvolume, "unix:dev");
@@ -84,7 +85,7 @@ final class SubvolumeWriterFinder {
   private Optional<String> describeUseByProcess(ProcessHandle handle) {
     Path process = Path.of("/proc/" + handle.pid());
     List<Path> files = new ArrayList<>(List.of(process.resolve("cwd")));
-    String mounts = "";
+    List<MountInfo> mounts = List.of();
     try (Stream<Path> open = Files.list(process.resolve("fd"))) {
       open.forEach(files::add);
       for (String line : Files.readAllLines(process.resolve("maps"), StandardCharsets.ISO_8859_1)) {
@@ -92,17 +93,16 @@ final class SubvolumeWriterFinder {
           files.add(process.resolve("map_files").resolve(line.substring(0, line.indexOf(' '))));
         }
       }
-      mounts = new String(Files.readAllBytes(process.resolve("mountinfo")), StandardCharsets.UTF_8);
+      mounts = MountInfo.read(process);
     } catch (IOException | UncheckedIOException e) {
       log.trace(
           "Cannot inspect {}: the process has exited, or a security module hides it.", process, e);
     }
     String root = process + "/root";
     boolean mounted =
-        mounts
-            .lines()
-            .filter(line -> line.contains(",subvolid=" + subvolumeId + ","))
-            .anyMatch(line -> isInSubvolume(root + ProcMountInfoReader.parseMountPoint(line)));
+        mounts.stream()
+            .filter(mount -> mount.escapedOptions().contains("subvolid=" + subvolumeId))
+            .anyMatch(mount -> isInSubvolume(root + mount.mountPoint()));
     if (mounted || files.stream().map(Path::toString).anyMatch(this::isInSubvolume)) {
       String command = handle.info().command().map(name -> " (" + name + ")").orElse("");
       return Optional.of("process " + handle.pid() + command);
@@ -113,8 +113,7 @@ final class SubvolumeWriterFinder {
     // Check whether a loop device's backing file or an overlay's upper directory is in the
     // subvolume. Resolve each path in the inspected process's mount namespace, and also in the
     // daemon's, because a container's overlay mount names a path on the host.
-    return Stream.concat(
-            loopDevices.stream(), InKernelWriterFinder.parseOverlayMounts(mounts).stream())
+    return Stream.concat(loopDevices.stream(), InKernelWriterFinder.findOverlays(mounts).stream())
         .filter(user -> isInSubvolume(root + user.path()) || isInSubvolume(user.path()))
         .map(InKernelWriterFinder.KernelFileWriter::name)
         .findFirst();

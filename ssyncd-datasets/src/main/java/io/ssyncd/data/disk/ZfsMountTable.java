@@ -1,8 +1,7 @@
 package io.ssyncd.data.disk;
 
+import io.ssyncd.log.io.MountInfo;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -35,7 +34,9 @@ record ZfsMountTable(Path procDirectory) {
 
   /** Returns all mounts, oldest first. */
   List<Mount> read() throws IOException {
-    return readMountInfo().lines().map(ZfsMountTable::parse).toList();
+    return MountInfo.read(procDirectory).stream()
+        .map(each -> new Mount(each.id(), each.parentId(), each.mountPoint(), each.source()))
+        .toList();
   }
 
   /**
@@ -45,7 +46,7 @@ record ZfsMountTable(Path procDirectory) {
   Optional<String> findOverlayMountWritingToDataset(String dataset) throws IOException {
     List<Mount> own = read().stream().filter(mount -> mount.belongsTo(dataset)).toList();
     for (InKernelWriterFinder.KernelFileWriter overlay :
-        InKernelWriterFinder.parseOverlayMounts(readMountInfo())) {
+        InKernelWriterFinder.findOverlays(MountInfo.read(procDirectory))) {
       String upper = ProcMountInfoReader.resolveAllLinks(overlay.path()) + "/";
       if (own.stream().anyMatch(mount -> upper.startsWith(mount.mountPoint() + "/"))) {
         return Optional.of(overlay.name());
@@ -54,26 +55,11 @@ record ZfsMountTable(Path procDirectory) {
     return Optional.empty();
   }
 
-  private String readMountInfo() throws IOException {
-    return new String(
-        Files.readAllBytes(procDirectory.resolve("mountinfo")), StandardCharsets.UTF_8);
-  }
-
   /**
    * Translates an absolute path in the mount namespace of the {@code zfs} command into a path that
    * this process can access.
    */
   Path toPathAccessibleToThisProcess(String path) {
     return equals(CURRENT_PROCESS) ? Path.of(path) : Path.of(procDirectory + "/root", path);
-  }
-
-  private static Mount parse(String line) {
-    String[] fields = line.split(" ", -1);
-    String source = line.substring(line.indexOf(" - ") + 3).split(" ", -1)[1];
-    return new Mount(
-        fields[0],
-        fields[1],
-        ProcMountInfoReader.parseMountPoint(line),
-        ProcMountInfoReader.unescape(source));
   }
 }

@@ -1,26 +1,17 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.log.io.MountInfo;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Reads the mounts above and below a directory from {@code /proc/self/mountinfo}. Files cannot be
  * renamed across a mount point, even within one file system.
  */
 public final class FileSetMountTable {
-  private static final Path MOUNTINFO = Path.of("/proc/self/mountinfo");
-  private static final Pattern OCTAL = Pattern.compile("\\\\([0-7]{3})");
-  private static final int SOURCE = 3;
-  private static final int MOUNT_POINT = 4;
-
   private FileSetMountTable() {}
 
   /**
@@ -30,8 +21,8 @@ public final class FileSetMountTable {
    */
   public static Set<String> mountPointsBelow(Path directory) throws IOException {
     String above = directory + "/";
-    return readMountInfo()
-        .map(mount -> unescape(mount[MOUNT_POINT]))
+    return MountInfo.readOwn().stream()
+        .map(MountInfo::mountPoint)
         .filter(point -> point.startsWith(above))
         .map(point -> point.substring(above.length()))
         .collect(Collectors.toUnmodifiableSet());
@@ -45,24 +36,9 @@ public final class FileSetMountTable {
    * @param directory a path without symbolic links
    */
   static List<String> sourcePathsOfEnclosingMounts(Path directory) throws IOException {
-    return readMountInfo()
-        .filter(mount -> (directory + "/").startsWith(unescape(mount[MOUNT_POINT]) + "/"))
-        .map(mount -> mount[SOURCE])
+    return MountInfo.readOwn().stream()
+        .filter(mount -> (directory + "/").startsWith(mount.mountPoint() + "/"))
+        .map(MountInfo::escapedRoot)
         .toList();
-  }
-
-  private static Stream<String[]> readMountInfo() throws IOException {
-    return new String(Files.readAllBytes(MOUNTINFO), StandardCharsets.UTF_8)
-        .lines()
-        .map(line -> line.split(" ", -1));
-  }
-
-  /** Decodes the octal escapes that mountinfo uses for spaces, tabs, newlines and backslashes. */
-  private static String unescape(String point) {
-    return OCTAL
-        .matcher(point)
-        .replaceAll(
-            found ->
-                Matcher.quoteReplacement(Character.toString(Integer.parseInt(found.group(1), 8))));
   }
 }
