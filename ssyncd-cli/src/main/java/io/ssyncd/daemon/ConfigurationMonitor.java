@@ -50,9 +50,8 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
   /** Matches the start of a problem: its file, its line, and what may be a key. */
   private static final Pattern LOCATION = Pattern.compile("([^:]*)(:\\d+)?: (?:ssyncd\\.(\\S+))?");
 
-  /** Matches an include outside a comment line, and UTF-16, which would hide one. */
-  private static final Pattern MAY_INCLUDE =
-      Pattern.compile("(?m)^(?![ \\t]*#)[^\\n]*include|\\x00");
+  /** Matches an include outside a comment line. */
+  private static final Pattern MAY_INCLUDE = Pattern.compile("(?m)^(?![ \\t]*#)[^\\n]*include");
 
   private static final Logger log = LoggerFactory.getLogger(ConfigurationMonitor.class);
 

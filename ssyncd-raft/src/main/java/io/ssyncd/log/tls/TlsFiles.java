@@ -69,10 +69,7 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
     }
   }
 
-  /**
-   * Reads a file of at most {@link #MAX_BYTES}. A UTF-16 file, as saved on Windows, is converted to
-   * ASCII.
-   */
+  /** Reads a file of at most {@link #MAX_BYTES}. */
   public static byte[] read(Path file) throws IOException {
     if (Files.isDirectory(file)) {
       throw new IOException("the path is a directory, not a file");
@@ -82,10 +79,7 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
       if (bytes.length > MAX_BYTES) {
         throw new IOException("the file is larger than " + MAX_BYTES + " bytes");
       }
-      int byteOrderMark = bytes.length < 2 ? 0 : (bytes[0] & 0xff) << 8 | bytes[1] & 0xff;
-      return byteOrderMark == 0xfeff || byteOrderMark == 0xfffe
-          ? new String(bytes, StandardCharsets.UTF_16).getBytes(StandardCharsets.US_ASCII)
-          : bytes;
+      return bytes;
     }
   }
 }

@@ -135,7 +135,8 @@ final class PoundConfigLineReader {
           place + ": the line is longer than " + MAX_LINE_BYTES + " bytes");
     }
     if (text.indexOf('\0') >= 0) {
-      throw new FarmConfigException(place + ": the line contains a NUL byte");
+      throw new FarmConfigException(
+          place + ": the line contains a NUL byte, so the file is not UTF-8 text");
     }
     int cut = text.indexOf('\r');
     return PoundConfigLine.parse(file.path, file.line, cut < 0 ? text : text.substring(0, cut));
@@ -170,9 +171,14 @@ final class PoundConfigLineReader {
       throw new FarmConfigException(
           locationForErrors + ": " + file + " cannot be read: " + describeReadError(e));
     }
-    String problem = findEncodingProblem(content);
-    if (problem != null) {
-      throw new FarmConfigException(locationForErrors + ": " + file + " " + problem);
+    if (new String(content, 0, Math.min(3, content.length), StandardCharsets.UTF_8)
+        .equals("\ufeff")) {
+      throw new FarmConfigException(
+          locationForErrors
+              + ": "
+              + file
+              + " begins with a byte-order mark, which prevents Pound from starting; save the file"
+              + " as UTF-8 without one");
     }
     bytes += content.length;
     if (content.length > MAX_FILE_BYTES || bytes > MAX_TOTAL_BYTES) {
@@ -183,46 +189,6 @@ final class PoundConfigLineReader {
           locationForErrors + ": " + file + " is larger than " + limit + " bytes" + what);
     }
     files.push(new OpenFile(file, content));
-  }
-
-  /**
-   * Describes an encoding or line ending that Pound cannot read correctly. Returns null if there is
-   * no such problem.
-   */
-  private static @Nullable String findEncodingProblem(byte[] content) {
-    if (startsWith(content, 0xff, 0xfe) || startsWith(content, 0xfe, 0xff)) {
-      return "is encoded in UTF-16, which Pound cannot read; save the file as UTF-8 without a"
-          + " byte-order mark";
-    }
-    if (startsWith(content, 0xef, 0xbb, 0xbf)) {
-      return "begins with a byte-order mark, which prevents Pound from starting; save the file as"
-          + " UTF-8 without one";
-    }
-    int cr = 0;
-    while (cr < content.length && content[cr] != '\r' && content[cr] != '\n') {
-      cr++;
-    }
-    return cr + 1 < content.length && content[cr] == '\r' && !contains(content, '\n')
-        ? "ends its lines with a carriage return only, so Pound reads just the first line; save the"
-            + " file with Unix line endings"
-        : null;
-  }
-
-  private static boolean startsWith(byte[] content, int... prefixBytes) {
-    boolean same = content.length >= prefixBytes.length;
-    for (int i = 0; same && i < prefixBytes.length; i++) {
-      same = (content[i] & 0xff) == prefixBytes[i];
-    }
-    return same;
-  }
-
-  private static boolean contains(byte[] content, char c) {
-    for (byte each : content) {
-      if (each == c) {
-        return true;
-      }
-    }
-    return false;
   }
 
   private void openDirectory(Path directory, PoundConfigLine line) throws FarmConfigException {

@@ -156,23 +156,21 @@ class FarmConfigFaultsTest {
 
     assertThatThrownBy(() -> FarmConfig.read(bad))
         .isInstanceOf(FarmConfigException.class)
-        .hasMessage(bad + ":2: the line contains a NUL byte");
+        .hasMessage(bad + ":2: the line contains a NUL byte, so the file is not UTF-8 text");
   }
 
   /** These files look normal in an editor, but Pound misreads them. */
   @Test
-  void rejectsUtf16ByteOrderMarksAndCarriageReturnLineEndings() throws Exception {
+  void rejectsUtf16AndByteOrderMarks() throws Exception {
     String text = "Name f1\nDaemon 0\n";
     byte[] unicode = text.getBytes(StandardCharsets.UTF_16);
     Path wide = Files.write(dir.resolve("utf16.cfg"), unicode);
     Path marked = Files.writeString(dir.resolve("bom.cfg"), "\ufeff" + text);
-    Path old = file("mac.cfg", text.replace('\n', '\r'));
 
     assertThatThrownBy(() -> FarmConfig.read(wide))
-        .hasMessageStartingWith(wide + ": " + wide + " is encoded in UTF-16");
+        .hasMessageContainingAll(wide + ":1: ", "not UTF-8");
     assertThatThrownBy(() -> FarmConfig.read(marked))
         .hasMessageStartingWith(marked + ": " + marked + " begins with a byte-order mark");
-    assertThatThrownBy(() -> FarmConfig.read(old)).hasMessageContaining("carriage return");
     assertThat(FarmConfig.read(file("one.cfg", "Name f1\r")).name()).isEqualTo("f1");
     assertThat(FarmConfig.read(file("latin1.cfg", "# f\u00fcr alle\nName f1")).name())
         .isEqualTo("f1");

@@ -18,13 +18,6 @@ import java.util.TreeSet;
 
 /** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
 public final class ConfigFileParser {
-  /** The character that the decoder substitutes for bytes that are not valid UTF-8. */
-  private static final char REPLACEMENT_CHARACTER = '\ufffd';
-
-  private static final String NOT_UTF_8 =
-      " contains a character that is not valid UTF-8 (the file may be in Latin-1 or Windows-1252);"
-          + " save the file as UTF-8";
-
   private ConfigFileParser() {}
 
   /**
@@ -61,28 +54,27 @@ public final class ConfigFileParser {
     }
   }
 
-  /** Resolves HOCON substitutions, and rejects keys and values with unusable characters. */
+  /** Resolves HOCON substitutions, and rejects keys and values with an escaped NUL. */
   public static Config resolveSubstitutions(Config unresolvedConfig, Path file)
       throws SettingsException {
     Config config;
-    SortedSet<String> encodingErrors = new TreeSet<>();
+    SortedSet<String> errors = new TreeSet<>();
     try {
       config = unresolvedConfig.resolve();
-      findUnusableCharacters(config.root(), "", encodingErrors);
+      findNulCharacters(config.root(), "", errors);
     } catch (ConfigException e) {
       throw toSettingsException(file, e);
     } catch (StackOverflowError e) {
       throw new SettingsException(
           List.of(file + ": a chain of substitutions is too long; use the first value directly"));
     }
-    if (!encodingErrors.isEmpty()) {
-      throw new SettingsException(List.copyOf(encodingErrors));
+    if (!errors.isEmpty()) {
+      throw new SettingsException(List.copyOf(errors));
     }
     return config;
   }
 
-  private static void findUnusableCharacters(
-      ConfigObject section, String prefix, Set<String> errors) {
+  private static void findNulCharacters(ConfigObject section, String prefix, Set<String> errors) {
     section.forEach(
         (name, value) -> {
           String key = prefix + ConfigUtil.joinPath(name);
@@ -91,10 +83,8 @@ public final class ConfigFileParser {
           if (text.indexOf('\0') >= 0) {
             // The kernel accepts no NUL in a path, a name or a program's argument.
             errors.add(where + " contains a NUL character; remove it");
-          } else if (text.indexOf(REPLACEMENT_CHARACTER) >= 0) {
-            errors.add(where + NOT_UTF_8);
           } else if (value instanceof ConfigObject subsection) {
-            findUnusableCharacters(subsection, key + ".", errors);
+            findNulCharacters(subsection, key + ".", errors);
           }
         });
   }
@@ -116,9 +106,6 @@ public final class ConfigFileParser {
    * names from the message.
    */
   private static String simplifyParserMessage(String message) {
-    if (message.indexOf('\0') >= 0) {
-      return "the line contains a NUL character; remove it";
-    }
     if (message.contains("got ':'") || message.contains("token: ':'")) {
       return "unexpected colon; put an address or any other value with a colon in straight double"
           + " quotes (\"), not curly or single quotes";

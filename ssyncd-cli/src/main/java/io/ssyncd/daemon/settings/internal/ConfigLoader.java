@@ -16,6 +16,8 @@ import com.typesafe.config.ConfigSyntax;
 import io.ssyncd.daemon.settings.internal.ConfigScanner.IncludeStatement;
 import io.ssyncd.daemon.settings.internal.SubstitutionEstimate.Definition;
 import io.ssyncd.log.io.ErrorText;
+import io.ssyncd.log.io.Utf8Text;
+import java.io.CharConversionException;
 import java.io.File;
 import java.io.IOException;
 import java.io.InputStream;
@@ -23,8 +25,6 @@ import java.io.StringReader;
 import java.net.MalformedURLException;
 import java.net.URISyntaxException;
 import java.net.URL;
-import java.nio.charset.Charset;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -35,6 +35,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Properties;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -111,7 +112,6 @@ final class ConfigLoader {
     return config;
   }
 
-  /** Reads a file in UTF-8 or UTF-16, with LF, CRLF or CR line endings. */
   private String read(Path file) throws IOException {
     // Opening a FIFO would block. A link to /dev/null is the usual way to mask a file.
     if (Files.readAttributes(file, BasicFileAttributes.class).isOther()
@@ -131,22 +131,12 @@ final class ConfigLoader {
               + SettingsFile.MAX_BYTES
               + " bytes");
     }
-    Charset charset = detectCharset(bytes);
-    String text = new String(bytes, charset).replaceFirst("^\\uFEFF", "");
-    return charset.equals(StandardCharsets.UTF_8) && text.indexOf('\n') >= 0
-        ? text
-        : text.replace("\r\n", "\n").replace('\r', '\n');
-  }
-
-  /** Detects UTF-16 from the byte-order mark, or else from a leading ASCII character. */
-  private static Charset detectCharset(byte[] file) {
-    int first = file.length < 2 ? 0 : (file[0] & 0xff) << 8 | file[1] & 0xff;
-    if (first == 0xfffe || first != 0 && (first & 0xff) == 0) {
-      return StandardCharsets.UTF_16LE;
+    try {
+      return Utf8Text.decode(bytes).lines().collect(Collectors.joining("\n"));
+    } catch (CharConversionException e) {
+      throw new ConfigException.Generic(
+          (openFiles.isEmpty() ? "the file" : file) + " " + e.getMessage(), e);
     }
-    return first == 0xfeff || first != 0 && first < 0x80
-        ? StandardCharsets.UTF_16BE
-        : StandardCharsets.UTF_8;
   }
 
   private static ConfigSyntax syntaxOf(Path file) {

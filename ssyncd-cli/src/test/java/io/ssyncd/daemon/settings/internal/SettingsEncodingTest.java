@@ -13,10 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/**
- * Checks that the configuration file is read correctly in the encodings and line endings of common
- * editors.
- */
+/** Checks the encodings, line endings and syntax mistakes of common editors. */
 class SettingsEncodingTest {
   private static final String TEXT =
       """
@@ -38,46 +35,43 @@ class SettingsEncodingTest {
   }
 
   @ParameterizedTest
-  @CsvSource({
-    "UTF-8, '', LF",
-    "UTF-8, '', CRLF",
-    "UTF-8, '', CR",
-    "UTF-8, BOM, LF",
-    "UTF-8, BOM, CR",
-    "UTF-16LE, BOM, CRLF",
-    "UTF-16LE, '', CRLF",
-    "UTF-16BE, BOM, LF",
-    "UTF-16BE, '', CR",
-  })
-  void acceptsCommonEncodingsByteOrderMarksAndLineEndings(String charset, String mark, String end)
-      throws Exception {
+  @CsvSource({"'', LF", "'', CRLF", "'', CR", "BOM, LF", "BOM, CRLF"})
+  void acceptsByteOrderMarksAndLineEndings(String mark, String end) throws Exception {
     String ends = end.replace("CR", "\r").replace("LF", "\n");
     String text = (mark.isEmpty() ? "" : "\ufeff") + TEXT.strip().replace("\n", ends);
 
-    Settings settings = SettingsFile.read(file(text, Charset.forName(charset)));
+    Settings settings = SettingsFile.read(file(text, StandardCharsets.UTF_8));
 
     assertThat(settings.node().name()).isEqualTo("lb1");
     assertThat(settings.node().dataDirectory()).isEqualTo(Path.of("/var/lib/müller"));
     assertThat(settings.node().log().members()).containsOnlyKeys("lb1");
   }
 
-  @Test
-  void acceptsLatin1InCommentsButRejectsItInValues() throws Exception {
-    String plain = TEXT.replace("müller", "mueller");
-    assertThat(SettingsFile.read(file(plain, StandardCharsets.ISO_8859_1)).node().dataDirectory())
-        .isEqualTo(Path.of("/var/lib/mueller"));
+  @ParameterizedTest
+  @CsvSource({
+    "ISO-8859-1, line 4 contains an invalid byte",
+    "UTF-16, line 1 contains an invalid byte",
+    "UTF-16LE, line 1 contains a NUL byte",
+    "UTF-16BE, line 1 contains a NUL byte"
+  })
+  void saysThatAFileOrAnIncludeIsNotUtf8(String charset, String detail) throws Exception {
+    String text = TEXT.replace("für", "fuer");
+    String problem = " is not UTF-8 text (" + detail + "); save it as UTF-8";
+    Path main = file(text, Charset.forName(charset));
+    assertThatThrownBy(() -> SettingsFile.read(main)).hasMessage(main + ": the file" + problem);
 
-    Path bad = file(TEXT, StandardCharsets.ISO_8859_1);
-    assertThatThrownBy(() -> SettingsFile.read(bad))
-        .isInstanceOf(SettingsException.class)
-        .hasMessageStartingWith(
-            bad + ":4: ssyncd.data-dir contains a character that is not valid UTF-8");
+    file(text, StandardCharsets.UTF_8);
+    Path included =
+        Files.writeString(dir.resolve("members.conf"), "a=1\n\n\n# ü", Charset.forName(charset));
+    assertThatThrownBy(() -> SettingsFile.read(main))
+        .hasMessage(main + ":5: " + included + problem);
   }
 
   @Test
-  void errorInUtf16FileReportsFileAndLine() throws Exception {
-    Path bad = file("\ufeff" + TEXT.replace("node", "nodes"), StandardCharsets.UTF_16LE);
-    assertThatThrownBy(() -> SettingsFile.read(bad)).hasMessageContaining(bad + ":3: ssyncd.nodes");
+  void readsTheFirstKeyOfAPropertiesFileWithByteOrderMarkAndCrlf() throws Exception {
+    Files.writeString(dir.resolve("node.properties"), "\ufeffnode=lb1\r\n");
+    Path main = file(TEXT.replace("node = lb1", "include \"node\""), StandardCharsets.UTF_8);
+    assertThat(SettingsFile.read(main).node().name()).isEqualTo("lb1");
   }
 
   @ParameterizedTest
@@ -109,7 +103,7 @@ class SettingsEncodingTest {
 
   @Test
   void nulCharacterInAnIncludeIsAnError() throws Exception {
-    Path bad = file(TEXT.replace("members", "\\u0000"), StandardCharsets.UTF_16LE);
+    Path bad = file(TEXT.replace("members", "\\u0000"), StandardCharsets.UTF_8);
 
     assertThatThrownBy(() -> SettingsFile.read(bad))
         .isInstanceOf(SettingsException.class)

@@ -1,7 +1,9 @@
 package io.ssyncd.log.tls.internal;
 
+import io.ssyncd.log.io.Utf8Text;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
+import java.io.CharConversionException;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.KeyFactory;
@@ -49,7 +51,7 @@ public final class Pem {
       all.add((X509Certificate) one);
     }
     if (all.isEmpty()) {
-      throw new CertificateException("the file contains no PEM certificate");
+      throw new CertificateException(describeMissingBlock(pemBytes, "certificate"));
     }
     return all;
   }
@@ -63,7 +65,7 @@ public final class Pem {
       throws GeneralSecurityException {
     Matcher block = KEY.matcher(new String(pemBytes, StandardCharsets.ISO_8859_1));
     if (!block.find()) {
-      throw new InvalidKeySpecException("the file contains no PEM private key");
+      throw new InvalidKeySpecException(describeMissingBlock(pemBytes, "private key"));
     }
     byte[] bytes;
     try {
@@ -91,6 +93,17 @@ public final class Pem {
           "the key does not match the certificate, which needs a key of type "
               + publicKey.getAlgorithm(),
           e);
+    }
+  }
+
+  /** The encoding matters only here, because RFC 7468 allows any bytes outside the blocks. */
+  private static String describeMissingBlock(byte[] pemBytes, String what) {
+    String message = "the file contains no PEM " + what;
+    try {
+      var unused = Utf8Text.decode(pemBytes);
+      return message;
+    } catch (CharConversionException e) {
+      return message + ", and " + e.getMessage() + " in PEM format";
     }
   }
 

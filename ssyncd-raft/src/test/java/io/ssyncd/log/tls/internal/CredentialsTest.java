@@ -84,15 +84,25 @@ class CredentialsTest {
     assertLoadFails(files, LB1, Part.CERTIFICATE, TlsFiles.MAX_BYTES + " bytes");
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
-  void readsFilesWithByteOrderMarkAndCrlf(String charset) throws Exception {
+  @Test
+  void readsFilesWithByteOrderMarkAndCrlf() throws Exception {
     TlsFiles files = files();
     for (Path file : List.of(files.certificate(), files.key(), files.ca())) {
       String text = "\ufeff" + Files.readString(file).replace("\n", "\r\n");
-      Files.write(file, text.getBytes(Charset.forName(charset)));
+      Files.writeString(file, text);
     }
     assertThat(MemberName.of(Credentials.load(files, LB1).chain().get(0))).isEqualTo(LB1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"UTF-16", "UTF-16LE"})
+  void saysThatAFileIsNotUtf8(String charset) throws Exception {
+    TlsFiles files = files();
+    Files.writeString(files.key(), Files.readString(files.key()), Charset.forName(charset));
+    assertLoadFails(files, LB1, Part.KEY, "is not UTF-8 text");
+    Path certificate = files.certificate();
+    Files.writeString(certificate, Files.readString(certificate), Charset.forName(charset));
+    assertLoadFails(files, LB1, Part.CERTIFICATE, "is not UTF-8 text");
   }
 
   @Test
