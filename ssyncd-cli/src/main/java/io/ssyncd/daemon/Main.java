@@ -18,7 +18,6 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.disk.CorruptLogRecoveryAdvice;
 import io.ssyncd.log.io.DiskErrors;
 import io.ssyncd.log.io.ErrorText;
-import io.ssyncd.log.net.HostLookup;
 import io.ssyncd.log.space.DiskReserve;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.HostWarning;
@@ -127,7 +126,8 @@ public final class Main implements Callable<Integer> {
       // initialized.
       System.setProperty("ssyncd.log", "ERROR");
     }
-    if (!HostLookup.isCacheConfigured()) {
+    if (Security.getProperty("networkaddress.cache.ttl") == null
+        && System.getProperty("sun.net.inetaddr.ttl") == null) {
       // A changed DNS record must take effect within seconds. The JVM reads these properties once,
       // at its first lookup.
       Security.setProperty("networkaddress.cache.ttl", "1");

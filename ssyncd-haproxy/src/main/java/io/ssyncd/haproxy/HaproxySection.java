@@ -3,10 +3,12 @@ package io.ssyncd.haproxy;
 import static io.ssyncd.haproxy.table.HaproxyConfig.ACTIVE_ACTIVE;
 import static io.ssyncd.haproxy.table.HaproxyConfig.ACTIVE_STANDBY;
 
+import com.google.common.net.InetAddresses;
 import io.ssyncd.haproxy.override.OverrideConfig;
 import io.ssyncd.haproxy.override.OverrideKind;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.log.net.HostPort;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
@@ -27,7 +29,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /** Parses the {@code haproxy} section of the configuration. */
@@ -38,10 +39,6 @@ public final class HaproxySection {
 
   /** The kernel limits the path of a Unix socket to 108 bytes, and the JDK uses two of them. */
   private static final int MAX_PATH_BYTES = 106;
-
-  private static final Pattern TCP_ADDRESS =
-      Pattern.compile(
-          "(localhost|\\d{1,3}(?:\\.\\d{1,3}){3}|\\[[\\p{XDigit}:.]+]):([1-9]\\d{0,4})");
 
   public static final SettingGroup SETTINGS =
       CommonKindSettings.startGroup(Kind.HAPROXY, "HAProxy's stick tables");
@@ -203,12 +200,12 @@ public final class HaproxySection {
 
   private static SocketAddress parseAddress(KindSettings section, String key, String value) {
     String text = value.strip().replaceFirst("^(unix|ipv4|ipv6)@", "");
-    Matcher tcp = TCP_ADDRESS.matcher(text);
+    HostPort tcp = HostPort.parse(text, 1).orElse(null);
     String cause = "";
     try {
-      if (tcp.matches()) {
-        InetAddress host = InetAddress.getAllByName(tcp.group(1))[0];
-        return new InetSocketAddress(host, Integer.parseInt(tcp.group(2)));
+      if (tcp != null
+          && (tcp.host().equals("localhost") || InetAddresses.isInetAddress(tcp.host()))) {
+        return new InetSocketAddress(InetAddress.getAllByName(tcp.host())[0], tcp.port());
       }
       if (text.startsWith("/") && Bytes.utf8(text).length() <= MAX_PATH_BYTES) {
         return UnixDomainSocketAddress.of(text);

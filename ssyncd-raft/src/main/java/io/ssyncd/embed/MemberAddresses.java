@@ -1,12 +1,11 @@
 package io.ssyncd.embed;
 
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.net.HostPort;
 import java.util.Collection;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -14,9 +13,6 @@ import java.util.regex.Pattern;
  */
 final class MemberAddresses {
   private static final Pattern NAME = Pattern.compile("[\\w.-]{1,63}");
-  private static final Pattern ADDRESS =
-      Pattern.compile("(?:\\[([^]\\s]+)]|([\\w.-]+)):([1-9]\\d{0,4})");
-  private static final int MAX_PORT = 65_535;
 
   private MemberAddresses() {}
 
@@ -64,11 +60,7 @@ final class MemberAddresses {
   }
 
   private static Optional<LogConfig.MemberAddress> parseAddress(String text) {
-    Matcher parts = ADDRESS.matcher(text.strip());
-    if (!parts.matches() || Integer.parseInt(parts.group(3)) > MAX_PORT) {
-      return Optional.empty();
-    }
-    String host = Objects.requireNonNullElse(parts.group(1), parts.group(2));
-    return Optional.of(new LogConfig.MemberAddress(host, Integer.parseInt(parts.group(3))));
+    return HostPort.parse(text.strip(), 1)
+        .map(at -> new LogConfig.MemberAddress(at.host(), at.port()));
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.log;
 
+import com.google.common.primitives.Ints;
+import io.ssyncd.log.net.IpLiterals;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
-import java.util.regex.Pattern;
 
 /**
  * An IPv4 or IPv6 address range in CIDR notation.
@@ -11,8 +11,6 @@ import java.util.regex.Pattern;
  * @param prefix the prefix length in bits
  */
 public record AddressRange(InetAddress network, int prefix) {
-  private static final Pattern NUMERIC = Pattern.compile("[0-9.]+|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*");
-
   public AddressRange {
     if (prefix < 0 || prefix > network.getAddress().length * Byte.SIZE) {
       throw new IllegalArgumentException(
@@ -28,18 +26,13 @@ public record AddressRange(InetAddress network, int prefix) {
   public static AddressRange parse(String text) {
     int slash = text.indexOf('/');
     String address = slash < 0 ? text : text.substring(0, slash);
-    if (!NUMERIC.matcher(address).matches()) {
+    InetAddress network = IpLiterals.parse(address).orElse(null);
+    Integer prefix = slash < 0 ? null : Ints.tryParse(text.substring(slash + 1));
+    if (network == null || slash >= 0 && prefix == null) {
       throw new IllegalArgumentException("\"" + text + "\" is not an IP address or a CIDR range");
     }
-    try {
-      InetAddress network = InetAddress.getByName(address);
-      int bits = network.getAddress().length * Byte.SIZE;
-      int prefix = slash < 0 ? bits : Integer.parseInt(text.substring(slash + 1));
-      return new AddressRange(network, prefix);
-    } catch (UnknownHostException | NumberFormatException e) {
-      throw new IllegalArgumentException(
-          "\"" + text + "\" is not an IP address or a CIDR range", e);
-    }
+    return new AddressRange(
+        network, prefix == null ? network.getAddress().length * Byte.SIZE : prefix);
   }
 
   /**

@@ -8,12 +8,11 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.internal.LogMember;
+import io.ssyncd.log.net.OwnHostsFile;
 import io.ssyncd.log.tls.Authority;
 import io.ssyncd.node.Warning;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,10 +24,10 @@ import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
-import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -37,20 +36,15 @@ import org.junit.jupiter.params.provider.CsvSource;
 @Tag("library")
 class MemberAddressesTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
-  private static final String HOSTS_FILE = "jdk.net.hosts.file";
 
   private final LoopbackNetwork network = LoopbackNetwork.findUnused();
   private final Map<String, ClusterMember> running = new TreeMap<>();
-  private boolean usesHostsFile;
 
   @TempDir Path directory;
 
   @AfterEach
   void stopMembers() {
     crashAll();
-    if (usesHostsFile) {
-      System.clearProperty(HOSTS_FILE);
-    }
   }
 
   @ParameterizedTest(name = "{0}")
@@ -107,7 +101,7 @@ class MemberAddressesTest {
   }
 
   @Test
-  @ResourceLock(HOSTS_FILE)
+  @ExtendWith(OwnHostsFile.class)
   void memberRejoinsAfterItsHostNameGetsAnotherAddress() throws Exception {
     List<String> names = List.of("n1.test:7777", "n2.test:7777", "n3.test:7777");
     publishHosts(1, 2, 3);
@@ -122,7 +116,7 @@ class MemberAddressesTest {
   }
 
   @Test
-  @ResourceLock(HOSTS_FILE)
+  @ExtendWith(OwnHostsFile.class)
   void memberStartsBeforeItsNameResolves() throws Exception {
     List<String> names = List.of("n1.test:7777", "n2.test:7777");
     publishHosts(1);
@@ -203,12 +197,7 @@ class MemberAddressesTest {
     for (int host : hosts) {
       lines.add(network.address(host) + " n" + (lines.size() + 1) + ".test");
     }
-    Path file = directory.resolve("hosts");
-    Files.move(
-        Files.write(directory.resolve("hosts.new"), lines), file, StandardCopyOption.ATOMIC_MOVE);
-    // The JVM has already chosen its resolver, so this affects only the members' lookups.
-    System.setProperty(HOSTS_FILE, file.toString());
-    usesHostsFile = true;
+    OwnHostsFile.publish(lines);
   }
 
   private ClusterMember.Builder builder(String name, List<String> addresses) {

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.page;
 
+import com.google.common.net.InetAddresses;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -9,8 +10,7 @@ import org.jspecify.annotations.Nullable;
  * configured host name.
  */
 final class HostHeaderCheck {
-  private static final Pattern IP_OR_DOTLESS_NAME =
-      Pattern.compile("\\[[0-9a-fA-F:.]+(%[^]]*)?]|[0-9.]+|[A-Za-z0-9_-]+");
+  private static final Pattern DOTLESS_NAME = Pattern.compile("[\\w-]+");
 
   private final String configured;
 
@@ -30,6 +30,8 @@ final class HostHeaderCheck {
       return false;
     }
     String host = header.strip().replaceFirst(":[0-9]*$", "");
-    return host.equalsIgnoreCase(configured) || IP_OR_DOTLESS_NAME.matcher(host).matches();
+    return host.equalsIgnoreCase(configured)
+        || DOTLESS_NAME.matcher(host).matches()
+        || InetAddresses.isUriInetAddress(host);
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.page;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import com.google.common.net.InetAddresses;
 import com.sun.net.httpserver.Headers;
 import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpHandler;
@@ -155,8 +156,7 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
   }
 
   private static String formatAddress(InetSocketAddress socketAddress) {
-    String address = socketAddress.getAddress().getHostAddress();
-    return (address.contains(":") ? "[" + address + "]" : address) + ":" + socketAddress.getPort();
+    return InetAddresses.toUriString(socketAddress.getAddress()) + ":" + socketAddress.getPort();
   }
 
   @Override

@@ -1,6 +1,6 @@
 package io.ssyncd.daemon.pair;
 
-import io.ssyncd.daemon.settings.internal.HostPort;
+import io.ssyncd.log.net.HostPort;
 import java.util.Optional;
 
 /**

@@ -1,8 +1,8 @@
 package io.ssyncd.haproxy.admin;
 
+import io.ssyncd.log.net.IpLiterals;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -128,12 +128,7 @@ public record Server(String backend, String name, int id, String address, Health
   }
 
   public boolean isAtAnyOf(Set<InetAddress> addresses) {
-    try {
-      // HAProxy prints only numeric addresses, so this makes no DNS lookup.
-      return !host().isEmpty() && addresses.contains(InetAddress.getAllByName(host())[0]);
-    } catch (UnknownHostException e) {
-      return false;
-    }
+    return IpLiterals.parse(host()).filter(addresses::contains).isPresent();
   }
 
   public boolean isOnSameHostAs(Server other) {

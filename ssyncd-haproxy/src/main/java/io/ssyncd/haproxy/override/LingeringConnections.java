@@ -1,7 +1,8 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.log.net.IpLiterals;
 import java.io.IOException;
-import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
@@ -112,10 +113,11 @@ final class LingeringConnections {
     int colon = address.lastIndexOf(':');
     String host = address.substring(0, colon);
     int port = Integer.parseInt(address.substring(colon + 1));
-    // The brackets rule out a DNS lookup. The kernel prints 32-bit words in the host's byte order.
+    // The kernel prints 32-bit words in the host's byte order.
     ByteBuffer bytes =
         ByteBuffer.wrap(
-                InetAddress.getByName((host.contains(":") ? "[" : "[::ffff:") + host + "]")
+                IpLiterals.parse(host)
+                    .orElseThrow(() -> new UnknownHostException(host))
                     .getAddress())
             .order(ByteOrder.nativeOrder());
     Path table = process.resolve(bytes.remaining() == Integer.BYTES ? "net/tcp" : "net/tcp6");

@@ -8,6 +8,7 @@ import io.ssyncd.log.atomix.pair.Introduced;
 import io.ssyncd.log.atomix.pair.Introduction;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
+import io.ssyncd.log.net.IpLiterals;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -39,8 +40,6 @@ import org.slf4j.LoggerFactory;
 final class PairModeJoinHandler implements JoinService {
   private static final Logger log = LoggerFactory.getLogger(PairModeJoinHandler.class);
   private static final Pattern NAME = Pattern.compile("[A-Za-z0-9][A-Za-z0-9._-]{0,62}");
-  private static final Pattern ADDRESS =
-      Pattern.compile("[0-9.]{7,15}|[0-9A-Fa-f:]*:[0-9A-Fa-f:.]*(%[A-Za-z0-9._-]+)?");
   private static final int MAX_NAME_PREFIX_LENGTH = 58;
 
   private final LogConfig config;
@@ -80,7 +79,7 @@ final class PairModeJoinHandler implements JoinService {
 
   private synchronized Introduced processJoinRequest(
       Introduction joinRequest, InetAddress localAddress) {
-    if (!ADDRESS.matcher(joinRequest.address().host()).matches()
+    if (IpLiterals.parse(joinRequest.address().host()).isEmpty()
         || isWildcardAddress(joinRequest.address())) {
       // The joining host must give a concrete IP address. A host name is rejected, because every
       // member would have to be able to resolve it. A wildcard address such as 0.0.0.0 is rejected,

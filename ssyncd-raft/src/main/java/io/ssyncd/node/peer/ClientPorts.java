@@ -1,12 +1,11 @@
 package io.ssyncd.node.peer;
 
+import io.ssyncd.log.net.IpLiterals;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -36,7 +35,7 @@ public record ClientPorts(List<Range> ranges, String whyUnknown) {
       return hosts.stream()
           .anyMatch(
               own ->
-                  parseIp(own)
+                  IpLiterals.parse(own)
                       .map(ip -> ip.isAnyLocalAddress() || ip.equals(address))
                       .orElse(true));
     }
@@ -48,18 +47,6 @@ public record ClientPorts(List<Range> ranges, String whyUnknown) {
     @Override
     public String toString() {
       return first == last ? Integer.toString(first) : first + "-" + last;
-    }
-  }
-
-  /** Returns empty for a host name. */
-  private static Optional<InetAddress> parseIp(String host) {
-    String text = host.contains(":") && !host.startsWith("[") ? "[" + host + "]" : host;
-    try {
-      return text.matches("\\[.*|\\d+(\\.\\d+){3}")
-          ? Optional.of(InetAddress.getByName(text))
-          : Optional.empty();
-    } catch (UnknownHostException malformed) {
-      return Optional.empty();
     }
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.node.probe;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import com.google.common.net.InetAddresses;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.probe.ProbeResult.Outcome;
@@ -10,7 +11,6 @@ import io.ssyncd.node.runtime.NodeLoop;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
-import java.net.Inet6Address;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ProtocolException;
@@ -87,9 +87,7 @@ final class ProbeClient {
   }
 
   static String format(InetAddress address) {
-    return address instanceof Inet6Address
-        ? "[" + address.getHostAddress().replaceFirst("(^|:)0(:0)+(:|$)", "::") + "]"
-        : address.getHostAddress();
+    return InetAddresses.toUriString(address);
   }
 
   private final class Exchange {
@@ -174,7 +172,7 @@ final class ProbeClient {
               factory.createSocket(socket, target.address().getHostAddress(), probe.port(), true);
       SSLParameters parameters = tls.getSSLParameters();
       // RFC 6066, section 3, allows no IP address as a server name.
-      boolean named = !probe.host().matches("[0-9.]*");
+      boolean named = !probe.host().isEmpty() && !InetAddresses.isInetAddress(probe.host());
       parameters.setServerNames(named ? List.of(new SNIHostName(probe.host())) : List.of());
       tls.setSSLParameters(parameters);
       tls.startHandshake();

@@ -1,14 +1,13 @@
 package io.ssyncd.node.vip;
 
-import io.ssyncd.log.collect.Lists;
+import com.google.common.net.InetAddresses;
+import io.ssyncd.log.net.IpLiterals;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.peer.ClientPorts;
 import io.ssyncd.node.warning.VipWarning;
 import java.io.IOException;
-import java.net.Inet6Address;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Supplier;
@@ -122,16 +121,7 @@ final class Guard {
   }
 
   private boolean isVip(String address) {
-    List<InetAddress> vips = promotion.vip();
-    try {
-      // An IPv6 address has several spellings. The brackets rule out a DNS lookup.
-      return address.contains(":")
-          ? vips.contains(InetAddress.getByName("[" + address + "]"))
-          : Lists.any(vips, vip -> vip.getHostAddress().equals(address));
-    } catch (UnknownHostException e) {
-      log.debug("The guard's address is invalid.", e);
-      return false;
-    }
+    return IpLiterals.parse(address).filter(promotion.vip()::contains).isPresent();
   }
 
   private boolean isDataDirectory(String path) {
@@ -205,12 +195,7 @@ final class Guard {
 
   private String describeScript(int port) {
     List<InetAddress> vips = promotion.vip();
-    String host =
-        vips.isEmpty()
-            ? "VIP"
-            : vips.get(0) instanceof Inet6Address
-                ? "[" + vips.get(0).getHostAddress() + "]"
-                : vips.get(0).getHostAddress();
+    String host = vips.isEmpty() ? "VIP" : InetAddresses.toUriString(vips.get(0));
     return "%sIn vrrp_script ssyncd_alive, set 'script \"/etc/keepalived/ssyncd-alive guard %s http://%s:%d/ %s%s\"'."
         .formatted(
             vips.isEmpty() ? "Set promotion.vip. " : "",

@@ -1,11 +1,11 @@
 package io.ssyncd.daemon.control.records;
 
 import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.log.net.IpLiterals;
 import io.ssyncd.node.Fields;
 import io.ssyncd.session.SessionKey;
 import java.io.ByteArrayOutputStream;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.util.regex.Matcher;
@@ -120,14 +120,7 @@ final class SearchTerm {
    * other text, which is not looked up in DNS.
    */
   private static @Nullable String normalizeIpAddress(String text) {
-    if (!text.matches("\\d{1,3}(\\.\\d{1,3}){3}|[0-9a-fA-F.]*:[0-9a-fA-F:.]*|\\[[0-9a-fA-F:.]+]")) {
-      return null;
-    }
-    try {
-      return InetAddress.getByName(text).getHostAddress();
-    } catch (UnknownHostException e) {
-      return null;
-    }
+    return IpLiterals.parse(text).map(InetAddress::getHostAddress).orElse(null);
   }
 
   /**

@@ -12,6 +12,7 @@ import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.atomix.base.AtomixTuning;
+import io.ssyncd.log.net.HostPort;
 import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.log.tls.internal.MemberName;
 import io.ssyncd.node.NodeConfig;

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.settings.internal;
 
+import com.google.common.net.InetAddresses;
 import io.ssyncd.log.concurrent.Threads;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -9,7 +10,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 
 /**
  * Resolves a member's host name on a separate thread, so that a slow resolver delays configuration
@@ -21,10 +21,6 @@ public final class HostNameResolver {
    * callers that wait for one lookup share one deadline.
    */
   public static final Duration TIMEOUT = Duration.ofSeconds(2);
-
-  /** Matches literal IPv4 and IPv6 addresses, which the JVM parses without a DNS query. */
-  private static final Pattern LITERAL =
-      Pattern.compile("((25[0-5]|2[0-4]\\d|1?\\d?\\d)(\\.|$)){4}(?<!\\.)|.*:.*");
 
   /**
    * The lookups in progress, by host name; at most one for each configured member. The JVM caches
@@ -64,7 +60,7 @@ public final class HostNameResolver {
   /** Starts to resolve a name or a literal address, or joins the lookup that is in progress. */
   public static HostNameResolver start(String host) {
     HostNameResolver fresh = new HostNameResolver();
-    if (LITERAL.matcher(host).matches()) {
+    if (InetAddresses.isInetAddress(host)) {
       fresh.resolve(host);
       return fresh;
     }

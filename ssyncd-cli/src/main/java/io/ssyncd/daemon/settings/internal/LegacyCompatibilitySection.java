@@ -3,6 +3,7 @@ package io.ssyncd.daemon.settings.internal;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.AddressRange;
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.net.HostPort;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.LegacyPairWarning;
 import io.ssyncd.source.KindSettings;

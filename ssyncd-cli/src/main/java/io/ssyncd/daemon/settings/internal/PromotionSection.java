@@ -4,6 +4,7 @@ import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMillis;
 
 import io.ssyncd.daemon.settings.RecordKinds;
+import io.ssyncd.log.net.IpLiterals;
 import io.ssyncd.node.NodeConfig.Following;
 import io.ssyncd.node.NodeConfig.Gate;
 import io.ssyncd.node.NodeConfig.Probes;
@@ -14,7 +15,6 @@ import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.settings.Setting;
 import io.ssyncd.source.settings.SettingGroup;
 import java.net.InetAddress;
-import java.net.UnknownHostException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -156,14 +156,12 @@ final class PromotionSection {
   static List<InetAddress> parseAddresses(KindSettings section, String key, List<String> texts) {
     List<InetAddress> addresses = new ArrayList<>();
     for (String address : texts) {
-      try {
-        if (!address.matches("[0-9.]+|[0-9A-Fa-f:.]+")) {
-          throw new UnknownHostException(address);
-        }
-        addresses.add(InetAddress.getByName(address));
-      } catch (UnknownHostException e) {
-        section.wrong(key, "must be a list of IP addresses, but contains \"" + address + "\"");
-      }
+      IpLiterals.parse(address)
+          .ifPresentOrElse(
+              addresses::add,
+              () ->
+                  section.wrong(
+                      key, "must be a list of IP addresses, but contains \"" + address + "\""));
     }
     return addresses;
   }

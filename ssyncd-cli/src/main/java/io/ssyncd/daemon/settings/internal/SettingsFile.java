@@ -11,6 +11,7 @@ import io.ssyncd.haproxy.HaproxyEndpoints;
 import io.ssyncd.haproxy.override.OverrideEndpoints;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
+import io.ssyncd.log.net.HostPort;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeConfig.Limits;

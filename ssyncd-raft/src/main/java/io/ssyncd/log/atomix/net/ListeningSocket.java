@@ -1,11 +1,11 @@
 package io.ssyncd.log.atomix.net;
 
+import com.google.common.net.InetAddresses;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelFuture;
 import io.netty.util.NetUtil;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
-import io.ssyncd.log.net.HostLookup;
 import io.ssyncd.log.net.SourceAddress;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -53,7 +53,7 @@ final class ListeningSocket {
         throw bound.cause() instanceof IOException known ? known : new IOException(bound.cause());
       }
       switchTo(bound.channel());
-    } else if (HostLookup.isLiteral(endpoint.host())) {
+    } else if (InetAddresses.isInetAddress(endpoint.host())) {
       throw new UnknownHostException("this is not a valid IP address");
     } else {
       reportProblem("the host name does not resolve");

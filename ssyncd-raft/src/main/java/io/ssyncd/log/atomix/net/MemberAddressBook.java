@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.net;
 
+import com.google.common.net.InetAddresses;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
-import io.ssyncd.log.net.HostLookup;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.util.HashSet;
@@ -99,7 +99,7 @@ final class MemberAddressBook {
       if (lookupsInProgress.add(host)) {
         CompletableFuture<List<InetAddress>> last =
             addresses.computeIfAbsent(host, unused -> new CompletableFuture<>());
-        Executor executor = HostLookup.isLiteral(host) ? Runnable::run : resolver;
+        Executor executor = InetAddresses.isInetAddress(host) ? Runnable::run : resolver;
         try {
           executor.execute(() -> lookUp(host, last));
         } catch (RejectedExecutionException e) {
@@ -112,7 +112,7 @@ final class MemberAddressBook {
   private void lookUp(String host, CompletableFuture<List<InetAddress>> last) {
     List<InetAddress> found = last.getNow(List.of());
     try {
-      found = HostLookup.resolve(host);
+      found = List.of(InetAddress.getAllByName(host));
     } catch (UnknownHostException e) {
       log.debug("Cannot resolve {}. Keeping its last known addresses {}.", host, found, e);
     } finally {

@@ -8,11 +8,10 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.log.Audience;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
+import io.ssyncd.log.net.OwnHostsFile;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -22,12 +21,10 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.api.parallel.ResourceLock;
 
-@ResourceLock(TransportRoutesTest.HOSTS_FILE)
 class TransportRoutesTest {
-  static final String HOSTS_FILE = "jdk.net.hosts.file";
 
   private final LoopbackNetwork network = LoopbackNetwork.findUnused();
   private final EchoTransports transports = new EchoTransports();
@@ -37,7 +34,6 @@ class TransportRoutesTest {
   @AfterEach
   void stop() {
     transports.close();
-    System.clearProperty(HOSTS_FILE);
   }
 
   @Test
@@ -88,6 +84,7 @@ class TransportRoutesTest {
   @Test
   @Tag("raft")
   @Tag("short")
+  @ExtendWith(OwnHostsFile.class)
   void establishedConnectionFollowsAChangedRecord() throws Exception {
     publish(network.address(2) + " b.test");
     Transport a = start("a", Map.of("a", at(1), "b", named("b.test")), null);
@@ -106,6 +103,7 @@ class TransportRoutesTest {
 
   @Test
   @Tag("raft")
+  @ExtendWith(OwnHostsFile.class)
   void listenerFollowsItsOwnRecord() throws Exception {
     publish(network.address(1) + " a.test");
     Transport a = start("a", Map.of("a", named("a.test")), null);
@@ -120,6 +118,8 @@ class TransportRoutesTest {
   }
 
   @Test
+  @Tag("raft")
+  @ExtendWith(OwnHostsFile.class)
   void memberWithAListenAddressNeedNotResolveItsOwnName() throws Exception {
     publish("");
     Transport a = start("a", Map.of("a", named("a.test"), "b", at(2)), at(1));
@@ -158,12 +158,7 @@ class TransportRoutesTest {
   }
 
   private void publish(String hostsLine) throws IOException {
-    Path file = directory.resolve("hosts");
-    Files.move(
-        Files.writeString(directory.resolve("hosts.new"), hostsLine),
-        file,
-        StandardCopyOption.ATOMIC_MOVE);
-    System.setProperty(HOSTS_FILE, file.toString());
+    OwnHostsFile.publish(List.of(hostsLine));
   }
 
   private static void awaitUntil(ThrowingRunnable assertion) {
