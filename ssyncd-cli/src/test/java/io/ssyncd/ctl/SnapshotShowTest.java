@@ -15,7 +15,6 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
 import io.ssyncd.table.state.SavedTable;
-import io.ssyncd.table.state.SavedTableWriter;
 import io.ssyncd.table.state.SessionTable;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -59,7 +58,7 @@ class SnapshotShowTest {
     apply(table, 2, new Entry.Batch("lb1", 1, 1, puts));
     Path file = dir.resolve("saved");
     try (OutputStream to = Files.newOutputStream(file)) {
-      SavedTable unused = SavedTableWriter.write("prod", "lb1", 77_000, table.copy(), to);
+      SavedTable unused = table.captureBackup().writeTo(to, "prod", "lb1", 77_000);
     }
     return file;
   }

@@ -72,9 +72,6 @@ public final class ClusterMember implements AutoCloseable {
   /** The resolution of timeouts, expiry and leadership notifications. */
   private static final Duration TICK = Duration.ofMillis(50);
 
-  /** Other members announce their formats only about twice a second. */
-  private static final int TICKS_PER_FORMAT_CHECK = 10;
-
   private static final Duration INCOMPLETE_REPLICA_WAIT = Duration.ofSeconds(2);
 
   /** Lets a closing member release the lease of a job that returned at the last moment. */
@@ -109,9 +106,6 @@ public final class ClusterMember implements AutoCloseable {
   private final List<ListenerQueue<Leadership>> leadershipListeners = new ArrayList<>();
 
   private Leadership announced = new Leadership(Optional.empty(), /* isLocal= */ false, 0);
-
-  /** Confined to the timer's thread. */
-  private long ticks;
 
   private ClusterMember(Builder builder, NodeConfig config, AtomixLog raft) {
     this.name = config.name();
@@ -164,7 +158,9 @@ public final class ClusterMember implements AutoCloseable {
     return this;
   }
 
-  /** Keeps local reads from failing when a member is upgraded while the others are running. */
+  /**
+   * Keeps local reads from failing when a member returns from a power failure to a running cluster.
+   */
   private void catchUpIfClusterIsRunning() {
     try {
       if (!catchUp(INCOMPLETE_REPLICA_WAIT.toNanos())) {
@@ -183,9 +179,6 @@ public final class ClusterMember implements AutoCloseable {
       boolean finished = client.pipeline.closeReason().isPresent() && client.pipeline.isIdle();
       LogStatus status = raft.status();
       leases.tick(status.role() == Role.LEADER);
-      if (ticks++ % TICKS_PER_FORMAT_CHECK == 0) {
-        client.gate.update(client.service.announcedFormats());
-      }
       if (status.quorum()) {
         jobs.tick();
       }
@@ -239,8 +232,8 @@ public final class ClusterMember implements AutoCloseable {
    * Runs a job on its own thread whenever this member gets the lease, and interrupts it when the
    * lease is lost. When the job returns, the lease is released and all members compete again, so
    * the job runs repeatedly. After an exception, this member first waits for 0.5 s, doubling up to
-   * 30 s. If the lease cannot be acquired, for example during a rolling upgrade, the member logs
-   * the reason and keeps trying.
+   * 30 s. If the lease cannot be acquired, for example without a quorum, the member logs the reason
+   * and keeps trying.
    *
    * <p>A job that is paused, or that ignores the interrupt, can overlap with its successor. {@link
    * Lease} explains how to protect its writes.
@@ -566,7 +559,7 @@ public final class ClusterMember implements AutoCloseable {
 
     /**
      * Starts the member and loads its stored maps. It does not wait for the others, except for up
-     * to 2 s after a power failure or an upgrade from 1.1.0, see {@link ReplicatedMap#get}.
+     * to 2 s after a power failure, see {@link ReplicatedMap#get}.
      *
      * @throws IllegalStateException if a required setting is missing, or if all addresses are
      *     allowed without TLS

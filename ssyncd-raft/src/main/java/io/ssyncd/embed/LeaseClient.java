@@ -120,7 +120,7 @@ final class LeaseClient {
       pendingAcquisitions++;
       command = new LeaseCommand.Acquire(name, ++lastRequest, ttlMs, ClusterMember.MAX_LEASES);
     }
-    History history = client.gate.history();
+    History history = client.history();
     CompletableFuture<Optional<Lease>> result = new CompletableFuture<>();
     var unused =
         client
@@ -161,7 +161,7 @@ final class LeaseClient {
       throw notGranted(RequestPipeline.OUTVOTED);
     }
     // A retried batch still names the earlier history, so its token may repeat a lost one.
-    if (history.isKnown() && !history.equals(client.gate.history())) {
+    if (history.isKnown() && !history.equals(client.history())) {
       var unused = send(release);
       throw notGranted("the cluster may have lost log entries meanwhile");
     }

@@ -1,7 +1,7 @@
 package io.ssyncd.embed;
 
 import io.ssyncd.embed.internal.Command;
-import io.ssyncd.embed.internal.FormatGate;
+import io.ssyncd.embed.internal.History;
 import io.ssyncd.embed.internal.LeaseCommand;
 import io.ssyncd.embed.internal.ListenerQueue;
 import io.ssyncd.embed.internal.MapCommand;
@@ -43,7 +43,6 @@ final class MapClient implements StatusPart {
 
   private final MemberRuntime runtime;
   final HostClock clock;
-  final FormatGate gate;
   final RequestPipeline pipeline;
   final MapService service;
 
@@ -78,11 +77,14 @@ final class MapClient implements StatusPart {
         runtime.newPool("ssyncd-callback", Integer.MAX_VALUE, /* maxQueued= */ 0);
     this.raft = raft;
     this.limits = limits;
-    this.gate = new FormatGate(raft::identity, raft::restoredIndex);
     this.pipeline =
         new RequestPipeline(
-            runtime, raft, gate, this::isOutvoted, limits, timeout, callbackThreads, timer);
+            runtime, raft, this::isOutvoted, limits, timeout, callbackThreads, timer);
     this.service = new MapService(pipeline::onApplied);
+  }
+
+  History history() {
+    return History.of(raft);
   }
 
   boolean isOutvoted() {
@@ -266,8 +268,8 @@ final class MapClient implements StatusPart {
   static ClusterUnavailableException incompleteReplica() {
     return new ClusterUnavailableException(
         "The read failed, because this member cannot tell which of its stored writes were"
-            + " committed until it reaches a leader. This happens after an upgrade or a power"
-            + " failure. Call awaitLeader(...) first.");
+            + " committed until it reaches a leader. This happens after a power failure."
+            + " Call awaitLeader(...) first.");
   }
 
   boolean isReplicaComplete() {

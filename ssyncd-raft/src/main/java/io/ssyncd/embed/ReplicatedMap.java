@@ -55,8 +55,8 @@ public final class ReplicatedMap<K, V> implements Iterable<Map.Entry<K, V>> {
    * Reads this member's replica. It contains this member's completed writes, but may lack those of
    * others, especially without a quorum or before {@link ClusterMember#awaitLeader} has returned.
    *
-   * <p>After a power failure or an upgrade from 1.1.0, the replica may be older until the member
-   * reaches a leader. It then returns the values that it has, but reports no key as absent.
+   * <p>After a power failure, the replica may be older until the member reaches a leader. It then
+   * returns the values that it has, but reports no key as absent.
    *
    * @throws IllegalStateException if the member is closed, has halted or was removed
    * @throws ClusterUnavailableException if such an older replica lacks the key, or while the

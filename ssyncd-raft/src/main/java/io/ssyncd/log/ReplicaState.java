@@ -16,8 +16,8 @@ public enum ReplicaState {
 
   /**
    * The replica holds only committed entries, but may lack some that it held before the member
-   * stopped. This follows a power failure, or the first start after an upgrade from a release that
-   * does not store the commit index. It ends when the member catches up with a leader.
+   * stopped. This follows a power failure, or the first start on stored data without a commit
+   * index. It ends when the member catches up with a leader.
    */
   INCOMPLETE,
 

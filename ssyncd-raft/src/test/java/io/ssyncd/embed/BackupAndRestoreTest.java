@@ -6,8 +6,9 @@ import static io.ssyncd.embed.RecoveryRig.map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.table.state.SavedTableWriter;
 import io.ssyncd.table.state.SessionTable;
 import io.ssyncd.table.state.TableCopy;
 import java.io.IOException;
@@ -19,6 +20,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -261,12 +263,12 @@ class BackupAndRestoreTest {
 
   /** Atomix would queue a task for each of the log entries that the snapshot replaces. */
   @Test
-  void restoresAFileOfAnEarlierReleaseFromAClusterWithBillionsOfPastEntries() throws Exception {
-    TableCopy empty = new SessionTable().copy();
+  void restoresAFileFromAClusterWithBillionsOfPastEntries() throws Exception {
+    SessionTable table = new SessionTable();
     long index = 5_000_000_000L;
+    table.apply(index, EntryCodec.encode(new Entry.Open("n1", new UUID(1, 1))));
     try (OutputStream to = Files.newOutputStream(backup)) {
-      SavedTableWriter.write(
-          "flags", "n1", 1, new TableCopy(index, 7, empty.digest(), empty.records()), to);
+      table.captureBackup().writeTo(to, "flags", "n1", 1);
     }
     rig.restore(backup, "n1", "n2");
     rig.awaitLeader("n1", "n2");

@@ -132,14 +132,20 @@ class ClusterIdentityTest {
     }
     rig.start("n1", "n2");
     rig.awaitLeader("n1", "n2");
-    // A member that cannot be reached may still run an older release.
+    // The identity must list every member's directory.
     Awaitility.await()
         .during(Duration.ofMillis(1500))
         .until(() -> identity("n1") == null && identity("n2") == null);
+    assertThatThrownBy(() -> rig.member("n1").tryAcquire("job", Duration.ofMinutes(1)).join())
+        .cause()
+        .isInstanceOf(NotAppliedException.class)
+        .hasMessageContaining("start or remove the missing members");
+    map(rig.member("n1")).put("owner", "alice").join();
 
     rig.start("n3");
     await(() -> rig.names().stream().allMatch(name -> identity(name) != null));
     assertThat(identity("n1")).isEqualTo(identity("n2")).isEqualTo(identity("n3"));
+    assertThat(rig.member("n1").tryAcquire("job", Duration.ofMinutes(1)).join()).isPresent();
 
     // A member that stopped before it had applied the identity learns it from the others.
     rig.crash("n3");

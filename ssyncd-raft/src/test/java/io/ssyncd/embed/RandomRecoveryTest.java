@@ -41,7 +41,7 @@ import org.junit.jupiter.api.io.TempDir;
  * </ol>
  *
  * <p>{@code -Dssyncd.rounds} and {@code -Dssyncd.members} set the size. {@code
- * -Dssyncd.mishaps=RESTART,WIPE} selects the steps that release 1.1.0 also supports.
+ * -Dssyncd.mishaps=RESTART,WIPE} selects some of the steps.
  */
 @Tag("library")
 class RandomRecoveryTest {

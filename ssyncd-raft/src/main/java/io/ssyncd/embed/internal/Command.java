@@ -8,8 +8,8 @@ public sealed interface Command permits MapCommand, TransactionCommand, LeaseCom
 
   void writeTo(ByteBuffer to);
 
-  /** Returns whether release 1.1.0 cannot read this command; see {@link FormatGate}. */
-  default boolean needsFormat2() {
+  /** Returns whether this command needs a batch of format 2, which names its {@link History}. */
+  default boolean needsHistory() {
     return !(this instanceof MapCommand);
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.embed.internal;
 
+import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.session.Bytes;
 import java.nio.ByteBuffer;
 
@@ -16,6 +17,14 @@ public record History(Bytes identity, long restoredIndex) {
   /** The history of a batch in format 1, and of a state that has never applied format 2. */
   public static final History NONE = new History(Bytes.EMPTY, 0);
 
+  /** Returns {@link #NONE} while the cluster has no identity. */
+  public static History of(ReplicatedLog raft) {
+    // Read the identity first. The index is known from the same moment on.
+    return raft.identity()
+        .map(text -> new History(Bytes.utf8(text), raft.restoredIndex()))
+        .orElse(NONE);
+  }
+
   public boolean isKnown() {
     return !equals(NONE);
   }
@@ -23,7 +32,7 @@ public record History(Bytes identity, long restoredIndex) {
   /**
    * Returns the history for a batch that is proposed at the given time. A rolled-back disk can lose
    * committed entries without a change of the identity, so each millisecond counts as a new
-   * history. Every release that reads format 2 then raises its fencing tokens to the batch's time.
+   * history. The {@link LeaseTable} then raises its fencing tokens to the batch's time.
    */
   History at(long nowMs) {
     if (!isKnown()) {

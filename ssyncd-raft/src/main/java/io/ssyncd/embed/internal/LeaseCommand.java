@@ -58,7 +58,7 @@ public sealed interface LeaseCommand extends Command {
   /**
    * Frees a holder's leases whose time to live is at most {@code silentMs}. It has no effect if a
    * later batch of the holder precedes it in the log, so a delayed command is harmless. If no lease
-   * is due yet, the command is a checkpoint of the holder's silence, which release 1.2.0 ignores.
+   * is due yet, the command is a checkpoint of the holder's silence.
    *
    * @param sequence the holder's last batch that the proposer had applied
    * @param silentMs the time since then, by the members' monotonic clocks

@@ -49,9 +49,8 @@ public final class LeaseTable {
    * A writer that holds at least one lease.
    *
    * @param sequence its last applied batch
-   * @param silentMs the longest silence since that batch that a checkpoint has recorded. It is
-   *     lower after a snapshot of release 1.2.0, so it must affect neither the digest nor any
-   *     result.
+   * @param silentMs the longest silence since that batch that a checkpoint has recorded. A stored
+   *     snapshot from before 1.3.0 lacks it, so it must affect neither the digest nor any result.
    */
   public record Holder(long writer, long sequence, long shortestTtlMs, long silentMs) {}
 
@@ -61,8 +60,7 @@ public final class LeaseTable {
   /**
    * A holder's form in a snapshot.
    *
-   * @param remainingMs its shortest time to live, less its recorded silence. Release 1.2.0 writes
-   *     the whole time to live, and ignores the value when it reads.
+   * @param remainingMs its shortest time to live, less its recorded silence.
    */
   record SavedHolder(long writer, long sequence, long remainingMs) {}
 
@@ -119,11 +117,6 @@ public final class LeaseTable {
    */
   public void onRelease(Consumer<Bytes> listener) {
     releaseListener = listener;
-  }
-
-  /** Returns whether the log has ever contained a batch of format 2. */
-  boolean isInUse() {
-    return history.isKnown();
   }
 
   /** Renews the writer's leases. Call this before applying the commands of a batch. */
@@ -222,7 +215,7 @@ public final class LeaseTable {
     }
   }
 
-  /** Returns 0 until format 2 is used, so that the digest agrees with that of release 1.1.0. */
+  /** Returns 0 until format 2 is used, so that stored snapshots of format 1 keep their digest. */
   long digest() {
     return checksums.get() + lastToken;
   }

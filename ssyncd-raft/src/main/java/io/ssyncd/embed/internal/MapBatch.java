@@ -18,7 +18,7 @@ import java.util.Optional;
  * </pre>
  *
  * <p>Format 2 can also contain a {@link TransactionCommand} or a {@link LeaseCommand}. Batches
- * without them keep format 1, which release 1.1.0 reads.
+ * without them use the shorter format 1.
  *
  * @param writer a random number that identifies one run of one member
  * @param sequence increases with each batch of the writer

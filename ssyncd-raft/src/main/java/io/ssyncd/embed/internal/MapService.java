@@ -34,7 +34,6 @@ public final class MapService implements ClusterService, OutvotedListener {
   private final Map<Bytes, List<ListenerQueue<Bytes>>> listeners = new ConcurrentHashMap<>();
   private final Consumer<MapState> onApplied;
   private volatile MapState state = new MapState();
-  private volatile @Nullable ClusterLink link;
   private volatile boolean outvoted;
 
   /**
@@ -80,15 +79,6 @@ public final class MapService implements ClusterService, OutvotedListener {
     allListeners().forEach(listener -> listener.setPaused(value));
   }
 
-  /**
-   * Returns the newest format that each other member has announced. The result is empty once the
-   * log uses format 2, because an older member would halt in any case.
-   */
-  public Map<String, Bytes> announcedFormats() {
-    ClusterLink started = link;
-    return started == null || state.leases().isInUse() ? Map.of() : started.notices();
-  }
-
   public List<ListenerQueue<Bytes>> allListeners() {
     return listeners.values().stream().flatMap(List::stream).toList();
   }
@@ -122,9 +112,7 @@ public final class MapService implements ClusterService, OutvotedListener {
 
   @Override
   public StateMachine.Snapshot takeSnapshot() {
-    LeaseTable leases = state.leases();
-    return new MapSnapshot(
-        state.copyReceipts(), state.copyEntries(), leases.isInUse() ? leases.copy() : null);
+    return new MapSnapshot(state.copyReceipts(), state.copyEntries(), state.leases().copy());
   }
 
   @Override
@@ -156,11 +144,10 @@ public final class MapService implements ClusterService, OutvotedListener {
   }
 
   /**
-   * Announces the newest readable format, so that a later release knows when it may use its own.
+   * Announces the newest readable format, which members of release 1.3.0 check before they use it.
    */
   @Override
   public void start(ClusterLink link) {
-    this.link = link;
     link.publish(Bytes.of((byte) MapBatch.FORMAT_2));
   }
 

@@ -10,7 +10,6 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * A point-in-time copy of the maps and leases. The enclosing snapshot has a checksum. This is the
@@ -20,21 +19,19 @@ import org.jspecify.annotations.Nullable;
  * format u8
  * n i32, then n times: writer i64 | sequence i64 | results
  * n i32, then n times: map | key | value | expiresAtMs i64
- * only in format 2:
+ * absent in format 1, which is only read:
  * history | lastToken i64
  * n i32, then n times: writer i64 | sequence i64 | remainingMs i64
  * n i32, then n times: name | token i64 | holder i64 | request i64 | ttlMs i64
  * </pre>
- *
- * @param leases null until the log has used format 2, so that release 1.1.0 can read the snapshot
  */
 record MapSnapshot(
-    List<MapState.Receipt> receipts, List<StoredEntry> entries, LeaseTable.@Nullable Copy leases)
+    List<MapState.Receipt> receipts, List<StoredEntry> entries, LeaseTable.Copy leases)
     implements StateMachine.Snapshot {
   @Override
   public void writeTo(OutputStream stream) throws IOException {
     DataOutputStream to = new DataOutputStream(stream);
-    to.writeByte(leases == null ? MapBatch.FORMAT_1 : MapBatch.FORMAT_2);
+    to.writeByte(MapBatch.FORMAT_2);
     to.writeInt(receipts.size());
     for (MapState.Receipt receipt : receipts) {
       to.writeLong(receipt.writer());
@@ -45,12 +42,6 @@ record MapSnapshot(
     for (StoredEntry entry : entries) {
       to.write(entry.encode());
     }
-    if (leases != null) {
-      writeLeases(leases, to);
-    }
-  }
-
-  private static void writeLeases(LeaseTable.Copy leases, DataOutputStream to) throws IOException {
     writeBytes(leases.history().identity(), to);
     to.writeLong(leases.history().restoredIndex());
     to.writeLong(leases.lastToken());

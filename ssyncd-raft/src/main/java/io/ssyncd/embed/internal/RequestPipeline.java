@@ -46,6 +46,10 @@ public final class RequestPipeline {
   public static final String OUTVOTED =
       "this member's state differs from the majority's (see the warning digest-differs)";
 
+  private static final String NO_IDENTITY =
+      "leases and transactions need the cluster's identity, which its stored data lacks; the"
+          + " cluster gets one as soon as all members run, so start or remove the missing members";
+
   /**
    * How long the next batch waits for the callers of the previous one. Without this wait, callers
    * that write in a loop split into two alternating batches, and each write takes two commits.
@@ -94,7 +98,6 @@ public final class RequestPipeline {
   private final MemberRuntime runtime;
   private final long writer;
   private final ReplicatedLog raft;
-  private final FormatGate gate;
   private final BooleanSupplier outvoted;
   private final MapLimits limits;
   private final Duration timeout;
@@ -120,7 +123,6 @@ public final class RequestPipeline {
   public RequestPipeline(
       MemberRuntime runtime,
       ReplicatedLog raft,
-      FormatGate gate,
       BooleanSupplier outvoted,
       MapLimits limits,
       Duration timeout,
@@ -131,7 +133,6 @@ public final class RequestPipeline {
     this.lastConfirmedSendNanos = runtime.nanoTime();
     this.lingerTimer = timer.newTimer(() -> sendNextBatch(/* sweepNeeded= */ false));
     this.raft = raft;
-    this.gate = gate;
     this.outvoted = outvoted;
     this.limits = limits;
     this.timeout = timeout;
@@ -216,9 +217,9 @@ public final class RequestPipeline {
       return;
     }
     long nowMs = runtime.hostClock().clusterTimeMillis();
-    History history = gate.history().at(nowMs);
+    History history = History.of(raft).at(nowMs);
     if (!history.isKnown()) {
-      refuseFormat2();
+      refuseWithoutIdentity();
     }
     if (queued.isEmpty() && !(sweepNeeded && leads)) {
       return;
@@ -226,7 +227,7 @@ public final class RequestPipeline {
     Deque<Request> requests = takeBatch(history);
     List<Command> commands = requests.stream().map(Request::command).toList();
     History usedHistory =
-        commands.stream().anyMatch(Command::needsFormat2) ? history : History.NONE;
+        commands.stream().anyMatch(Command::needsHistory) ? history : History.NONE;
     Bytes batch =
         new MapBatch(writer, ++sequence, nowMs, leads, limits, usedHistory, commands).encode();
     inFlight =
@@ -240,11 +241,10 @@ public final class RequestPipeline {
     propose(inFlight);
   }
 
-  /** Fails the leading requests that need format 2. Later ones fail when their turn comes. */
-  private void refuseFormat2() {
-    while (!queued.isEmpty() && queued.element().command().needsFormat2()) {
-      String reason = gate.describeRefusal();
-      finish(queued.remove(), callback -> callback.onFailure(/* sent= */ false, reason));
+  /** Fails the leading requests that need a history. Later ones fail when their turn comes. */
+  private void refuseWithoutIdentity() {
+    while (!queued.isEmpty() && queued.element().command().needsHistory()) {
+      finish(queued.remove(), callback -> callback.onFailure(/* sent= */ false, NO_IDENTITY));
     }
     completions.dispatch();
   }
@@ -255,7 +255,7 @@ public final class RequestPipeline {
     int space = EntryCodec.MAX_SERVICE_BYTES - MapBatch.headerBytes(history);
     while (!queued.isEmpty() && queued.element().command().encodedSize() <= space) {
       Command command = queued.element().command();
-      if (command.needsFormat2() && !history.isKnown()) {
+      if (command.needsHistory() && !history.isKnown()) {
         break;
       }
       if (command instanceof MapCommand read && read.type() == MapCommand.Type.READ) {

@@ -91,25 +91,13 @@ final class ClusterBootstrap {
 
   /** Starts serving state requests. If this member has no Raft log, also starts the rounds. */
   void start() {
-    transport.registerHandler(StateRequest.SUBJECT, (from, bytes) -> handle(bytes));
+    transport.registerHandler(
+        StateRequest.SUBJECT,
+        (from, request) ->
+            joiner.handle(StateRequest.decode(request)).thenApply(PeerState::encode));
     if (!joiner.hasJoined()) {
       thread.execute(this::runRound);
     }
-  }
-
-  private CompletableFuture<byte[]> handle(byte[] request) {
-    if (request.length > 0) {
-      return joiner.handle(StateRequest.decode(request)).thenApply(PeerState::encode);
-    }
-    return joiner
-        .handle(StateRequest.QUERY)
-        .thenApply(
-            state -> {
-              if (state.identity() != null) {
-                throw new IllegalStateException("a member must be upgraded to join this cluster");
-              }
-              return state.cluster().encode();
-            });
   }
 
   Optional<LogWarning> ignoredBackupWarning() {

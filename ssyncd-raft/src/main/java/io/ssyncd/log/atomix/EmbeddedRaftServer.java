@@ -197,8 +197,7 @@ final class EmbeddedRaftServer {
                 .submitOperation()
                 .apply(PendingOperation.forReadBarrier(tuning.proposalTimeout()));
     catchUp =
-        new FollowerCatchUp(
-            context, network, dependencies.lastContact(), guards.counters(), space, appendNoOp);
+        new FollowerCatchUp(context, network, dependencies.lastContact(), guards.counters(), space);
     snapshotReceiver = new SnapshotReceiver(context, space);
     protocol.setCatchUp(catchUp, snapshotReceiver);
     reconfiguration =

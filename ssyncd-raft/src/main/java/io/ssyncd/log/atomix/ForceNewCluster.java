@@ -109,17 +109,14 @@ final class ForceNewCluster {
     }
   }
 
-  /** A log without an identity gets none, because the other host may run an older release. */
   private static void replaceIdentity(LogConfig config) {
     IdentityStore store = new IdentityStore(config.directory());
     ClusterIdentity old = store.identity();
-    if (old != null) {
-      store.setIdentity(
-          new ClusterIdentity(
-              new SecureRandom().nextLong(),
-              Map.of(config.member(), store.directoryId()),
-              old.backup(),
-              old.restoredIndex()));
-    }
+    store.setIdentity(
+        new ClusterIdentity(
+            new SecureRandom().nextLong(),
+            Map.of(config.member(), store.directoryId()),
+            old == null ? 0 : old.backup(),
+            old == null ? 0 : old.restoredIndex()));
   }
 }

@@ -36,8 +36,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>It reports the members that belong to another cluster.
- *   <li>On the leader of a cluster without an identity, it commits one once all members can read
- *       it. Until then, any member can be downgraded.
+ *   <li>On the leader of a cluster without an identity, it commits one once all members have
+ *       reported their directory IDs.
  *   <li>It finds the member lists that are newer than the local one, and tells {@link
  *       PeerAdmission} who may lead.
  *   <li>It finds the catch-up target after a rollback, and lowers one that no member can supply any
@@ -56,8 +56,8 @@ final class IdentityMonitor implements Runnable {
   private final BooleanSupplier hasQuorum;
   private final AtomicBoolean checking = new AtomicBoolean();
 
-  /** Why each member is rejected, by name. */
-  private volatile Map<String, String> rejected = Map.of();
+  /** The members that belong to another cluster. */
+  private volatile Set<String> rejected = Set.of();
 
   private volatile @Nullable String warning;
   private volatile boolean restoredStateIsLost;
@@ -93,7 +93,9 @@ final class IdentityMonitor implements Runnable {
 
   /** Returns why requests to and from the member are refused, or null if they are not. */
   @Nullable String rejection(String member) {
-    return rejected.get(member);
+    return rejected.contains(member)
+        ? "it holds the history of another cluster with the same name"
+        : null;
   }
 
   /**
@@ -211,16 +213,13 @@ final class IdentityMonitor implements Runnable {
     }
     return own.identity() == null
         ? peer.identity() == null
-        : peer.belongsTo(own.identity(), name) || (peer.supportsIdentity() && !peer.hasJoined());
+        : peer.belongsTo(own.identity(), name) || !peer.hasJoined();
   }
 
   private boolean mayCommitIdentity(Map<String, PeerState> responses) {
-    // After a promotion in pair mode, the other host may join again with an older release.
     return membership.memberList().index() > 0
-        && (responses.size() > 1 || config.pairing().isEmpty())
         && responses.values().stream()
-            .allMatch(
-                peer -> peer.supportsIdentity() && peer.hasJoined() && peer.identity() == null);
+            .allMatch(peer -> peer.hasJoined() && peer.identity() == null);
   }
 
   private static ClusterIdentity newIdentity(Map<String, PeerState> responses) {
@@ -230,28 +229,15 @@ final class IdentityMonitor implements Runnable {
   }
 
   private void report(PeerState own, Map<String, PeerState> foreign) {
-    Map<String, String> reasons = new TreeMap<>();
-    foreign.forEach(
-        (name, peer) ->
-            reasons.put(
-                name,
-                peer.supportsIdentity()
-                    ? "it holds the history of another cluster with the same name"
-                    : "it runs a release that cannot check the cluster's identity"));
     String text = foreign.isEmpty() ? null : describe(own, foreign);
-    if (!reasons.equals(rejected) && text != null) {
+    if (!foreign.keySet().equals(rejected) && text != null) {
       log.error("{}", text);
     }
-    rejected = reasons;
+    rejected = Set.copyOf(foreign.keySet());
     warning = text;
   }
 
   private String describe(PeerState own, Map<String, PeerState> foreign) {
-    // An older release reports no identity even if its directory has one.
-    if (foreign.values().stream().noneMatch(PeerState::supportsIdentity)) {
-      return "The release on %s cannot check this cluster's identity, so it is rejected. Upgrade it, and keep its data directory."
-          .formatted(String.join(" and ", foreign.keySet()));
-    }
     return ("These members hold the histories of different clusters with the same name: %s; %s."
             + " They reject each other and keep their data. This happens when a majority starts"
             + " with empty directories or from a backup. Choose the history to keep. Then stop all"
@@ -266,11 +252,10 @@ final class IdentityMonitor implements Runnable {
 
   private static String describe(String name, PeerState state) {
     ClusterIdentity identity = state.identity();
-    return "%s has %s and a log up to entry %d%s"
+    return "%s has %s and a log up to entry %d"
         .formatted(
             name,
             identity == null ? "no identity" : "identity " + identity.text(),
-            state.cluster().lastEntry().index(),
-            state.supportsIdentity() ? "" : ", and must also be upgraded");
+            state.cluster().lastEntry().index());
   }
 }

@@ -353,7 +353,7 @@ final class LocalMembership {
         .thenApply(response -> new String(response, StandardCharsets.UTF_8))
         .exceptionally(
             error -> {
-              log.debug("{} is unreachable, or too old to report its route.", peer, error);
+              log.debug("{} did not report its route.", peer, error);
               return "";
             });
   }

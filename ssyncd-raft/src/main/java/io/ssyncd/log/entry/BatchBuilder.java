@@ -25,9 +25,8 @@ public final class BatchBuilder {
   private final Map<Kind, Map<String, Integer>> scopeIndexes = new EnumMap<>(Kind.class);
 
   /**
-   * The codes of the record kinds and rules in this batch that older ssyncd releases cannot decode.
-   * They are listed in the log entry's header, so that such a release halts instead of skipping the
-   * entry.
+   * The codes of the record kinds and rules in this batch that a member may not know. They are
+   * listed in the log entry's header, so that such a member halts instead of skipping the entry.
    */
   private final SortedSet<Integer> forms = new TreeSet<>();
 

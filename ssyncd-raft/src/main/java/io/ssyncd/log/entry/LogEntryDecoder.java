@@ -107,8 +107,8 @@ final class LogEntryDecoder {
   }
 
   /**
-   * Reads a record kind, such as Pound session or xt_recent entry. A kind that older releases do
-   * not know must be declared in the log entry's header, so that those releases halt. An entry that
+   * Reads a record kind, such as Pound session or xt_recent entry. Every other kind must be
+   * declared in the log entry's header, so that a member that does not know it halts. An entry that
    * lacks this declaration is rejected as malformed.
    */
   private Kind readKind() throws MalformedEntryException {

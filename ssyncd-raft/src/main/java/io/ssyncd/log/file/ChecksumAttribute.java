@@ -10,9 +10,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Keeps a checksum in an extended attribute, for small files whose format older releases must read.
- * The attribute vanishes when such a release replaces the file, so it is never outdated. A file
- * without the attribute is read unchecked.
+ * Keeps a checksum in an extended attribute, for small files whose format has no room for one. The
+ * attribute vanishes when the file is replaced, so it is never outdated. A file without the
+ * attribute is read unchecked.
  */
 public final class ChecksumAttribute {
   private static final Logger log = LoggerFactory.getLogger(ChecksumAttribute.class);

@@ -15,9 +15,9 @@ import org.jspecify.annotations.Nullable;
  * The time at which an operator cleared or purged one farm, table or map, or cleared a whole record
  * kind. It contains no record keys.
  *
- * <p>In the log, the time travels inside a command's request ID, which every release accepts.
- * Applying the command stores the time in {@link ClearOrPurgeTimes}. Ordinary request IDs are
- * version 4 UUIDs. An ID that carries a time is a version 8 UUID with these fields, in order:
+ * <p>In the log, the time travels inside a command's request ID. Applying the command stores the
+ * time in {@link ClearOrPurgeTimes}. Ordinary request IDs are version 4 UUIDs. An ID that carries a
+ * time is a version 8 UUID with these fields, in order:
  *
  * <ul>
  *   <li>48 bits: {@code atMs}
@@ -37,7 +37,7 @@ public record ClearOrPurgeWatermark(ClearOrPurgeTarget target, long atMs) {
   /**
    * A placeholder operation for a log command that only replicates the time of a purge. The time is
    * encoded in the command's request ID, but every command must also contain an operation. This one
-   * clears a farm that does not exist, so it changes no record in any ssyncd release.
+   * clears a farm that does not exist, so it changes no record.
    */
   public static final Entry.Operation.Clear NO_OP =
       new Entry.Operation.Clear(NO_FARM.kind(), NO_FARM);

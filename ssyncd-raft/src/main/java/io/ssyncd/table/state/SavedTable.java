@@ -51,9 +51,9 @@ public record SavedTable(
   /** The ASCII text "SSYNCDF1", with which every backup file starts. */
   static final long MAGIC = 0x5353_594E_4344_4631L;
 
-  static final int VERSION = 1;
-  static final int VERSION_WITH_OTHERS = 2;
-  static final int VERSION_WITH_WHOLE_STATE = 3;
+  /** The version that is written. Stored files can also have versions 1 and 2. */
+  static final int VERSION = 3;
+
   static final int BLOCK_BYTES = 32 * 1024;
   static final int MAX_BLOCK_RECORDS = 4096;
   static final int MAX_NAME_BYTES = 255;

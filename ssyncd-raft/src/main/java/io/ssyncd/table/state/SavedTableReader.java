@@ -46,12 +46,12 @@ public final class SavedTableReader {
       throw from.corruptionError("the file is not a backup of ssyncd");
     }
     int version = from.readU16("version");
-    if (version < 1 || version > SavedTable.VERSION_WITH_WHOLE_STATE) {
+    if (version < 1 || version > SavedTable.VERSION) {
       throw from.corruptionError(
           "the file has format version "
               + version
               + ", but this release reads versions up to "
-              + SavedTable.VERSION_WITH_WHOLE_STATE);
+              + SavedTable.VERSION);
     }
     String cluster = from.readName("name of the cluster");
     String member = from.readName("name of the member");
@@ -61,10 +61,10 @@ public final class SavedTableReader {
     long http = from.readLong("number of HTTP sessions");
     long recent = from.readLong("number of xt_recent entries");
     SortedMap<Kind, Long> others = new TreeMap<>();
-    if (version >= SavedTable.VERSION_WITH_OTHERS) {
-      readCountsOfRecordsUnknownToFirstRelease(others);
+    if (version >= 2) {
+      readCountsOfOtherKinds(others);
     }
-    hasWholeState = version >= SavedTable.VERSION_WITH_WHOLE_STATE;
+    hasWholeState = version >= 3;
     for (int left = hasWholeState ? from.readU8("number of services") : 0; left > 0; left--) {
       serviceDigests.put(from.readU8("service"), from.readLong("digest of a service"));
     }
@@ -73,8 +73,7 @@ public final class SavedTableReader {
     header = new SavedTable(cluster, member, index, epoch, savedAtMs, http, recent, digest, others);
   }
 
-  private void readCountsOfRecordsUnknownToFirstRelease(Map<Kind, Long> countsByKind)
-      throws IOException {
+  private void readCountsOfOtherKinds(Map<Kind, Long> countsByKind) throws IOException {
     int count = from.readU8("number of record kinds besides http and recent");
     for (int i = 0; i < count; i++) {
       int code = from.readU8("kind");

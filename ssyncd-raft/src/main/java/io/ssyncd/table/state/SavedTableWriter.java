@@ -18,12 +18,11 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.zip.CRC32C;
 import java.util.zip.CheckedOutputStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Writes a backup file of the replicated records, in the format that {@link SavedTable} describes.
  */
-public final class SavedTableWriter {
+final class SavedTableWriter {
   private final CheckedOutputStream checked;
   private final DataOutputStream to;
   private final ByteBuffer block =
@@ -35,30 +34,17 @@ public final class SavedTableWriter {
   }
 
   /**
-   * Writes a backup of only the records and flushes the stream, but does not close it.
+   * Writes a backup and flushes the stream, but does not close it.
    *
    * @param cluster the cluster's name
    * @param member the local member's name
    * @param savedAtMs the current time, in milliseconds since 1970
    * @return the header that was written
    */
-  public static SavedTable write(
-      String cluster, String member, long savedAtMs, TableCopy table, OutputStream target)
-      throws IOException {
-    return write(cluster, member, savedAtMs, table, null, target);
-  }
-
-  /**
-   * @param rest the state other than the records, or null to omit it
-   */
   static SavedTable write(
-      String cluster,
-      String member,
-      long savedAtMs,
-      TableCopy table,
-      @Nullable StateBackup rest,
-      OutputStream target)
+      String cluster, String member, long savedAtMs, StateBackup backup, OutputStream target)
       throws IOException {
+    TableCopy table = backup.records();
     SavedTable saved =
         new SavedTable(
             cluster,
@@ -66,20 +52,18 @@ public final class SavedTableWriter {
             table.index(),
             table.epoch(),
             savedAtMs,
-            countRecordsKnownToFirstRelease(table, Kind::isProxy),
-            countRecordsKnownToFirstRelease(table, kind -> !kind.isProxy()),
+            countBasicKinds(table, Kind::isProxy),
+            countBasicKinds(table, kind -> !kind.isProxy()),
             table.digest(),
-            countRecordsUnknownToFirstRelease(table));
+            countOtherKinds(table));
     SavedTableWriter writer = new SavedTableWriter(target);
-    writer.writeHeader(saved, rest);
+    writer.writeHeader(saved, backup);
     for (Map.Entry<Scope, List<SessionRecord>> each : table.records().entrySet()) {
       writer.writeRecords(each.getKey(), each.getValue());
     }
     writer.to.writeByte(0);
-    if (rest != null) {
-      try (ChunkedOutput chunks = new ChunkedOutput(writer.to)) {
-        rest.withoutRecords.writeTo(chunks);
-      }
+    try (ChunkedOutput chunks = new ChunkedOutput(writer.to)) {
+      backup.withoutRecords.writeTo(chunks);
     }
     writer.writeChecksum();
     target.flush();
@@ -90,14 +74,14 @@ public final class SavedTableWriter {
    * Counts the Pound sessions, the xt_recent entries or both, depending on which of these two
    * record kinds {@code kindFilter} accepts.
    */
-  private static long countRecordsKnownToFirstRelease(TableCopy table, Predicate<Kind> kindFilter) {
+  private static long countBasicKinds(TableCopy table, Predicate<Kind> kindFilter) {
     return Arrays.stream(Kind.values())
         .filter(kind -> kind.isReadByAll() && kindFilter.test(kind))
         .mapToLong(table::count)
         .sum();
   }
 
-  private static SortedMap<Kind, Long> countRecordsUnknownToFirstRelease(TableCopy table) {
+  private static SortedMap<Kind, Long> countOtherKinds(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll() && table.count(kind) > 0) {
@@ -107,11 +91,9 @@ public final class SavedTableWriter {
     return others;
   }
 
-  private void writeHeader(SavedTable saved, @Nullable StateBackup rest) throws IOException {
-    boolean others = rest != null || !saved.others().isEmpty();
+  private void writeHeader(SavedTable saved, StateBackup backup) throws IOException {
     to.writeLong(SavedTable.MAGIC);
-    int recordsOnly = others ? SavedTable.VERSION_WITH_OTHERS : SavedTable.VERSION;
-    to.writeShort(rest != null ? SavedTable.VERSION_WITH_WHOLE_STATE : recordsOnly);
+    to.writeShort(SavedTable.VERSION);
     writeName(saved.cluster());
     writeName(saved.member());
     to.writeLong(saved.index());
@@ -119,19 +101,15 @@ public final class SavedTableWriter {
     to.writeLong(saved.savedAtMs());
     to.writeLong(saved.httpSessions());
     to.writeLong(saved.recentEntries());
-    if (others) {
-      to.writeByte(saved.others().size());
-      for (Map.Entry<Kind, Long> each : saved.others().entrySet()) {
-        to.writeByte(each.getKey().code());
-        to.writeLong(each.getValue());
-      }
+    to.writeByte(saved.others().size());
+    for (Map.Entry<Kind, Long> each : saved.others().entrySet()) {
+      to.writeByte(each.getKey().code());
+      to.writeLong(each.getValue());
     }
-    if (rest != null) {
-      to.writeByte(rest.serviceDigests.size());
-      for (Map.Entry<Integer, Long> each : rest.serviceDigests.entrySet()) {
-        to.writeByte(each.getKey());
-        to.writeLong(each.getValue());
-      }
+    to.writeByte(backup.serviceDigests.size());
+    for (Map.Entry<Integer, Long> each : backup.serviceDigests.entrySet()) {
+      to.writeByte(each.getKey());
+      to.writeLong(each.getValue());
     }
     to.writeLong(Long.parseUnsignedLong(saved.digest(), 16));
     writeChecksum();

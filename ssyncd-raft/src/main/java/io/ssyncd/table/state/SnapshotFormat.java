@@ -36,16 +36,8 @@ final class SnapshotFormat {
   /** The ASCII text "SSYNCDT1", with which every snapshot starts. */
   static final long MAGIC = 0x5353_594E_4344_5431L;
 
-  /**
-   * The snapshot version that every release can read, including members that are not yet upgraded.
-   */
-  static final int VERSION = 2;
-
-  /**
-   * The snapshot version for a state that uses features unknown to older releases, such as an
-   * additional record kind or state machine.
-   */
-  static final int VERSION_WITH_OPTIONAL_FORMATS = 3;
+  /** The version that is written. Stored snapshots can also have versions 1 and 2. */
+  static final int VERSION = 3;
 
   static final int BUFFER_BYTES = 64 * 1024;
 

@@ -58,14 +58,14 @@ final class SnapshotReader {
       throw from.corruptionError("the data is not a snapshot of ssyncd's replicated state");
     }
     int version = from.readU16("version");
-    if (version < 1 || version > SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS) {
+    if (version < 1 || version > SnapshotFormat.VERSION) {
       throw from.corruptionError(
           "the snapshot has format version "
               + version
               + ", but this release reads versions up to "
-              + SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS);
+              + SnapshotFormat.VERSION);
     }
-    boolean forms = version == SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS;
+    boolean forms = version > 2;
     if (forms) {
       readRequiredFormatCodes();
     }

@@ -34,7 +34,6 @@ final class SnapshotWriter implements StateMachine.Snapshot {
   private final byte[] headerBytes;
   private final List<List<PackedRecordList>> records = new ArrayList<>();
   private final byte[] evictionBytes;
-  private final boolean hasOptionalFormats;
   private final SortedMap<Integer, StateMachine.Snapshot> services = new TreeMap<>();
   private final long digest;
 
@@ -51,7 +50,6 @@ final class SnapshotWriter implements StateMachine.Snapshot {
       writeEvictionTimes(state.scopes);
     }
     evictionBytes = headerBuffer.toByteArray();
-    hasOptionalFormats = !state.forms.isEmpty();
     for (int form : state.forms.tailSet(EntryCodec.FIRST_SERVICE)) {
       services.put(form, state.requireStateMachine(form).takeSnapshot());
     }
@@ -72,9 +70,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
       }
     }
     out.write(evictionBytes);
-    if (hasOptionalFormats) {
-      writeClusterServiceSnapshots(out);
-    }
+    writeClusterServiceSnapshots(out);
     out.writeLong(digest);
     out.flush();
     out.writeInt((int) checked.getChecksum().getValue());
@@ -83,13 +79,10 @@ final class SnapshotWriter implements StateMachine.Snapshot {
 
   private void captureState(TableState state) throws IOException {
     to.writeLong(SnapshotFormat.MAGIC);
-    boolean forms = !state.forms.isEmpty();
-    to.writeShort(forms ? SnapshotFormat.VERSION_WITH_OPTIONAL_FORMATS : SnapshotFormat.VERSION);
-    if (forms) {
-      to.writeByte(state.forms.size());
-      for (int form : state.forms) {
-        to.writeByte(form);
-      }
+    to.writeShort(SnapshotFormat.VERSION);
+    to.writeByte(state.forms.size());
+    for (int form : state.forms) {
+      to.writeByte(form);
     }
     to.writeLong(state.appliedIndex);
     to.writeLong(state.epoch);

@@ -49,7 +49,7 @@ public final class StateBackup {
   /** Writes the backup file, once. The stream is flushed, but not closed. */
   public SavedTable writeTo(OutputStream to, String cluster, String member, long savedAtMs)
       throws IOException {
-    return SavedTableWriter.write(cluster, member, savedAtMs, records, this, to);
+    return SavedTableWriter.write(cluster, member, savedAtMs, this, to);
   }
 
   /**

@@ -75,7 +75,7 @@ final class TableState {
     this.services = services;
   }
 
-  /** Returns false while the cluster may have a member with a release before 1.2.0. */
+  /** Returns false until the log has an entry that declares this format. */
   boolean storesClearOrPurgeTimes() {
     return forms.contains(EntryCodec.CLEAR_OR_PURGE_TIMES);
   }

@@ -15,8 +15,6 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 /** Drives the state machine with batches of format 2. */
@@ -285,16 +283,5 @@ class LeaseTableTest {
                 "00000001" + writerAndSequence + "0000000000000004",
                 "0000000100016100000000000003e9",
                 "000000000000000700000000000000030000000000000004"));
-  }
-
-  @Test
-  void format2NeedsAnIdentityAndNoOlderMember() {
-    assertThat(new FormatGate(Optional::empty, () -> 0).history()).isEqualTo(History.NONE);
-    FormatGate gate = new FormatGate(() -> Optional.of("h"), () -> 0);
-    gate.update(Map.of("n2", Bytes.of((byte) 2), "n3", Bytes.of((byte) 1)));
-    assertThat(gate.history()).isEqualTo(History.NONE);
-    assertThat(gate.describeRefusal()).endsWith("upgrade n3");
-    gate.update(Map.of("n2", Bytes.of((byte) 2)));
-    assertThat(gate.history()).isEqualTo(history);
   }
 }

@@ -100,10 +100,12 @@ class MapServiceTest {
                 + "0100016d00016b00000001760000000000000001");
     assertThat(Bytes.of(snapshot()).hex())
         .isEqualTo(
-            "0100000001"
+            "0200000001"
                 + writerAndSequence
                 + "000100"
-                + "0000000100016d00016b000176000000000000000a");
+                + "0000000100016d00016b000176000000000000000a"
+                + "0000"
+                + "0".repeat(2 * (2 * Long.BYTES + 2 * Integer.BYTES)));
     assertThat(service.apply(2, Arrays.copyOf(entry, entry.length - 1)))
         .isEqualTo(Outcome.MALFORMED);
     assertThatThrownBy(() -> service.apply(3, new byte[] {3}))

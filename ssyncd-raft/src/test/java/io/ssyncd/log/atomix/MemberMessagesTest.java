@@ -23,9 +23,8 @@ import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 
 /**
- * Pins the wire format of join, probe and membership messages to that of the first release, because
- * releases are mixed during a rolling upgrade. {@code MemberListTest} covers the membership entries
- * in the log.
+ * Pins the wire format of join, probe and membership messages, because releases are mixed during a
+ * rolling upgrade. {@code MemberListTest} covers the membership entries in the log.
  */
 class MemberMessagesTest {
   private static final MemberAddress LB1 = new MemberAddress("10.0.0.1", 7777, false);

@@ -17,6 +17,7 @@ import io.ssyncd.log.atomix.pair.Introduce;
 import io.ssyncd.log.atomix.pair.Introduced;
 import io.ssyncd.log.atomix.pair.Introduction;
 import io.ssyncd.log.internal.LogMember;
+import io.ssyncd.log.atomix.roster.IdentityStore;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
@@ -114,6 +115,21 @@ class SingleMemberClusterTest {
     await()
         .atMost(Duration.ofSeconds(30))
         .until(() -> log.members().stream().filter(LogMember::voter).count() == count);
+  }
+
+  @Test
+  void promotionGivesAnIdentityToALogWithoutOne() throws Exception {
+    AtomixLog old = startSingleMember("pair", "a", 1, /* forceNewCluster= */ false);
+    propose(old, "before");
+    old.close();
+    Files.delete(dir.resolve("a").resolve(IdentityStore.FILE));
+
+    AtomixLog promoted = startSingleMember("promoted", "a", 1, /* forceNewCluster= */ true);
+    assertThat(promoted.identity()).isPresent();
+    AtomixLog joined = start(config("promoted", "b", join(2, "b", 1).members(), false));
+    awaitVoters(promoted, 2);
+    propose(joined, "after");
+    assertThat(joined.identity()).isEqualTo(promoted.identity());
   }
 
   @Test

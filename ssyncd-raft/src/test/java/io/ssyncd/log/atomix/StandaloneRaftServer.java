@@ -63,12 +63,14 @@ import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
+import io.ssyncd.log.io.Checksums;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -212,8 +214,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     guards.pausePreVotesWhile(context::isAwaitingSlowVotes);
     FreeSpace space = new FreeSpace(directory, AtomixTuning.DEFAULT_MIN_FREE_BYTES);
     guards.setCatchUp(
-        new FollowerCatchUp(
-            context, protocol(), lastContact, counters, space, CompletableFuture::new),
+        new FollowerCatchUp(context, protocol(), lastContact, counters, space),
         new SnapshotReceiver(context, space));
     guards.setElectionEligibility(
         new ElectionEligibility(
@@ -439,19 +440,10 @@ public final class StandaloneRaftServer implements AutoCloseable {
   /** Sends this server a complete snapshot in a single request. */
   public InstallResponse install(String leader, long term, long index, byte[] data)
       throws Exception {
-    return (InstallResponse)
-        invokeHandler(
-            "install",
-            InstallRequest.builder()
-                .withTerm(term)
-                .withLeader(MemberId.from(leader))
-                .withIndex(index)
-                .withTimestamp(TIME)
-                .withVersion(1)
-                .withOffset(0)
-                .withData(data)
-                .withComplete(true)
-                .build());
+    byte[] body = Arrays.copyOfRange(data, Math.min(Integer.BYTES, data.length), data.length);
+    return install(
+        new InstallRequest(
+            term, MemberId.from(leader), index, TIME, Checksums.crc32c(body), 0, data, true));
   }
 
   public InstallResponse install(InstallRequest chunk) throws Exception {

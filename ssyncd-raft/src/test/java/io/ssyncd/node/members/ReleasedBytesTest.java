@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.entry.Entry;
 import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.embed.internal.MapService;
+import io.ssyncd.log.StateMachine;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.table.state.SessionTable;
 import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.HexFormat;
@@ -48,12 +51,28 @@ class ReleasedBytesTest {
     return HexFormat.of().parseHex(recorded(release).getProperty(name));
   }
 
+  /** Loads a snapshot, and returns this build's snapshot of that state in hexadecimal. */
+  private static String rewrite(StateMachine machine, byte[] snapshot) throws IOException {
+    machine.readSnapshot(new ByteArrayInputStream(snapshot));
+    ByteArrayOutputStream to = new ByteArrayOutputStream();
+    machine.writeSnapshot(to);
+    return HexFormat.of().formatHex(to.toByteArray());
+  }
+
   @ParameterizedTest
   @MethodSource("releases")
   void encodingsAndDigestsMatchThoseOfEarlierReleases(String release) throws Exception {
     Map<String, String> encodings = new WireSamples(release).encodings();
     Properties recorded = recorded(release);
     recorded.keySet().removeIf(name -> name.toString().startsWith("notice"));
+    // This build only reads the format of these two snapshots, so their content is compared.
+    if (release.equals(WireSamples.FIRST_RELEASE)) {
+      recorded.put("snapshot", rewrite(WireSamples.emptyTable(), bytes(release, "snapshot")));
+    }
+    if (recorded.containsKey("maps-snapshot")) {
+      recorded.put(
+          "maps-snapshot", rewrite(new MapService(state -> {}), bytes(release, "maps-snapshot")));
+    }
     assertThat(recorded).containsExactlyInAnyOrderEntriesOf(encodings);
   }
 
@@ -94,6 +113,7 @@ class ReleasedBytesTest {
     table.readSnapshot(new ByteArrayInputStream(bytes(release, "snapshot")));
     assertThat(table.digest()).isEqualTo(recorded(release).getProperty("digest"));
     assertThat(table.get(WireSamples.http("abc").key())).isEqualTo(WireSamples.http("abc"));
-    assertThat(WireSamples.snapshot(table)).isEqualTo(bytes(release, "snapshot"));
+    assertThat(WireSamples.snapshot(table))
+        .isEqualTo(WireSamples.snapshot(new WireSamples(release).table()));
   }
 }

@@ -112,21 +112,20 @@ public final class WireSamples {
         .forEach((name, entry) -> encodings.put(name, hex.formatHex(EntryCodec.encode(entry))));
     SessionTable table = table();
     encodings.put("digest", table.digest());
-    encodings.put("buckets-farm", buckets(table, Scope.farm("f1")));
-    encodings.put("buckets-table", buckets(table, Scope.table("T1")));
-    if (!firstRelease) {
-      encodings.put("buckets-map", buckets(table, MAP));
-    }
     if (since110) {
-      encodings.put("buckets-stick-table", buckets(table, STICK_TABLE));
       encodings.putAll(MapWireSamples.encodings());
     }
     if (since120) {
       encodings.putAll(MapWireSamples.leaseEncodings());
-      encodings.putAll(FormationWireSamples.encodings());
+      encodings.putAll(FormationWireSamples.storedEncodings());
       encodings.putAll(encodingsWithClearTimes());
     }
     if (since130) {
+      encodings.put("buckets-farm", buckets(table, Scope.farm("f1")));
+      encodings.put("buckets-table", buckets(table, Scope.table("T1")));
+      encodings.put("buckets-map", buckets(table, MAP));
+      encodings.put("buckets-stick-table", buckets(table, STICK_TABLE));
+      encodings.putAll(FormationWireSamples.encodings());
       encodings.putAll(MapWireSamples.checkpointEncodings());
       encodings.putAll(FormationWireSamples.rollbackEncodings());
       encodings.putAll(ProbeWireSamples.encodings());

@@ -36,7 +36,7 @@ class SavedTableTest {
       fixture.apply(new Mutation.Put(record));
     }
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    SavedTable unused = SavedTableWriter.write("prod", "lb1", 77, fixture.table.copy(), bytes);
+    SavedTable unused = fixture.table.captureBackup().writeTo(bytes, "prod", "lb1", 77);
     return bytes.toByteArray();
   }
 

@@ -185,7 +185,8 @@ class SnapshotTest {
   @Test
   void digestDetectsCorruptRecordEvenIfSnapshotChecksumMatches() {
     byte[] snapshot = fixture.snapshot();
-    int lastByteOfARecord = snapshot.length - CRC_BYTES - 8 - 1;
+    // The number of services and the digest follow the records.
+    int lastByteOfARecord = snapshot.length - CRC_BYTES - 8 - 1 - 1;
     snapshot[lastByteOfARecord] ^= 1;
     assertThat(assertRejected(withValidChecksum(snapshot))).hasMessageContaining("digest");
   }
@@ -194,7 +195,7 @@ class SnapshotTest {
   @Tag("raft")
   void corruptLengthFieldsDoNotCauseLargeAllocations() {
     byte[] snapshot = fixture.snapshot();
-    int counts = 8 + 2 + 3 * 8 + 1 + 4;
+    int counts = 8 + 2 + 1 + 3 * 8 + 1 + 4;
     for (int at = counts; at + 4 < snapshot.length; at++) {
       for (int count : new int[] {Integer.MAX_VALUE, -1, 1 << 24}) {
         byte[] damaged = snapshot.clone();
@@ -215,7 +216,7 @@ class SnapshotTest {
   @Test
   void rejectsSnapshotWithTooManyRequestIds() {
     byte[] snapshot = new SessionTableFixture().snapshot();
-    int requests = 8 + 2 + 3 * 8 + 1 + 4 + 4;
+    int requests = 8 + 2 + 1 + 3 * 8 + 1 + 4 + 4;
     ByteBuffer.wrap(snapshot).putInt(requests, AppliedRequests.MAX_REQUESTS + 1);
     assertThat(assertRejected(snapshot)).hasMessageContaining("4097").hasMessageContaining("4096");
   }

@@ -20,7 +20,10 @@ import io.ssyncd.system.RecordLines;
 import io.ssyncd.system.storage.ReleasedDataArchive;
 import io.ssyncd.table.state.SavedTableReader;
 import io.ssyncd.table.state.SessionTable;
+import io.ssyncd.table.state.StateBackup;
 import io.ssyncd.testkit.release.EarlierReleases;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.lang.reflect.Proxy;
@@ -110,6 +113,23 @@ class ReleasedLogTest {
             .toList();
     assertThat(kinds).filteredOn(Kind.HTTP::equals).hasSize(700);
     assertThat(kinds).filteredOn(Kind.RECENT::equals).hasSize(51);
+  }
+
+  /** A new cluster starts from this snapshot of the backup. */
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#allVersions")
+  void convertsTheBackupOfEarlierReleaseToASnapshot(String release) throws Exception {
+    ReleasedDataArchive released = RELEASES.get(release);
+    ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+    try (InputStream file = Files.newInputStream(released.savedTable())) {
+      StateBackup.convertToSnapshot(new SavedTableReader(file), snapshot);
+    }
+    SessionTable table = emptyTable(settings(released.members().get(0)));
+    table.readSnapshot(new ByteArrayInputStream(snapshot.toByteArray()));
+
+    assertThat(table.counts().keySet().stream().flatMap(scope -> table.records(scope).stream()))
+        .isNotEmpty()
+        .containsExactlyInAnyOrderElementsOf(savedRecords(released));
   }
 
   private static List<SessionRecord> savedRecords(ReleasedDataArchive released) throws IOException {

@@ -18,9 +18,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
 
 /**
- * A member that runs on the jars of any release since 1.1.0. An input line is {@code write BATCH
- * FILE}, which adds 2.5 MB, or {@code check BATCHES FILE}, which compares the local map with the
- * first batches. The member creates the file after a success, and exits after a failure.
+ * A member that runs on the jars of this build or of release 1.3.0. An input line is {@code write
+ * BATCH FILE}, which adds 2.5 MB, or {@code check BATCHES FILE}, which compares the local map with
+ * the first batches. The member creates the file after a success, and exits after a failure.
  */
 final class ReleasedCatchUpMember {
   private static final int BATCH_ENTRIES = 250;

@@ -25,7 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Passes log entries, snapshots and data directories between this build and earlier releases. */
+/** Passes log entries, snapshots and data directories between this build and release 1.3.0. */
 @Tag("compatibility")
 @Timeout(value = 15, unit = TimeUnit.MINUTES)
 class ReleasedCatchUpTest {
@@ -48,14 +48,7 @@ class ReleasedCatchUpTest {
   }
 
   @ParameterizedTest(name = "{0} from {1}")
-  @CsvSource({
-    "1.3.0,current",
-    "current,1.3.0",
-    "1.2.0,current",
-    "current,1.2.0",
-    "1.1.0,current",
-    "current,1.1.0"
-  })
+  @CsvSource({"1.3.0,current", "current,1.3.0"})
   void catchesUpByLogAndBySnapshot(String follower, String leader) throws Exception {
     formClusterAndKillThirdMember(follower, leader);
     write("n1", 1);
@@ -78,12 +71,12 @@ class ReleasedCatchUpTest {
   }
 
   @Test
-  void rollsBackToRelease120AndUpgradesAgain() throws Exception {
+  void rollsBackToRelease130AndUpgradesAgain() throws Exception {
     // n3 keeps the upgrade from ending. It stays down, so it cannot repair the others.
-    formClusterAndKillThirdMember("1.2.0", CURRENT);
+    formClusterAndKillThirdMember("1.3.0", CURRENT);
     writeUntilCompacted();
     write("n1", 1);
-    for (String release : List.of("1.2.0", CURRENT)) {
+    for (String release : List.of("1.3.0", CURRENT)) {
       killMembers();
       for (String name : List.of("n1", "n2")) {
         assertThat(files(name, ".log")).hasSizeGreaterThan(2);

@@ -44,6 +44,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Starts the current build on the data directories that an earlier release wrote. The Raft logs
@@ -65,14 +66,19 @@ class ReleasedClusterTest {
 
   @TempDir Path dir;
 
-  @Test
-  void loadsDataDirectoryAndSnapshotFileWrittenByTheFirstRelease() throws Exception {
+  @ParameterizedTest(name = "killed: {0}")
+  @ValueSource(booleans = {false, true})
+  void loadsDataDirectoryAndSnapshotFileWrittenByTheFirstRelease(boolean killed) throws Exception {
     assumeTrue(NetworkNamespace.isRunningAsRoot(), "network namespaces require root");
     ReleasedDataArchive released = ReleasedDataArchive.unpack(EarlierReleases.FIRST, dir);
     JsonNode held = released.expected().path("sessions");
     try (NetworkNamespace network = NetworkNamespace.create();
         DaemonCluster cluster = firstReleaseCluster(network, released)) {
-      TestClusterMember leader = cluster.startPounds().start().awaitLeader();
+      cluster.startPounds();
+      if (killed) {
+        killDuringFirstStart(cluster);
+      }
+      TestClusterMember leader = cluster.start().awaitLeader();
 
       assertThat(cluster.awaitReplicatedStateConvergence().path("sessions")).isEqualTo(held);
       leader.runCtl("digest").assertSuccess();
@@ -88,7 +94,7 @@ class ReleasedClusterTest {
   @Test
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByTheLatestRelease() throws Exception {
-    assertServesAllDataStoredBy(EarlierReleases.latest());
+    assertServesAllDataStoredBy(EarlierReleases.latest(), /* killed= */ false);
   }
 
   /** {@code ReleasedLogTest} decodes the data of these releases in every run. */
@@ -96,7 +102,32 @@ class ReleasedClusterTest {
   @MethodSource("olderReleases")
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
   void currentBuildServesAllDataStoredByAnOlderRelease(String release) throws Exception {
-    assertServesAllDataStoredBy(release);
+    assertServesAllDataStoredBy(release, /* killed= */ false);
+  }
+
+  @ParameterizedTest
+  @MethodSource("olderReleases")
+  @Timeout(value = 6, unit = TimeUnit.MINUTES)
+  void losesNothingIfKilledDuringTheFirstStart(String release) throws Exception {
+    assertServesAllDataStoredBy(release, /* killed= */ true);
+  }
+
+  /**
+   * Kills each daemon at another step of its start, so that no member is left to repair the others.
+   * The seed shifts the steps.
+   */
+  private static void killDuringFirstStart(DaemonCluster cluster) throws Exception {
+    int files = 1 + Math.floorMod(Long.getLong("ssyncd.seed", 0), 2);
+    for (TestClusterMember member : cluster.members()) {
+      try (ChangedFiles changes = new ChangedFiles(List.of(member.dataDirectory()))) {
+        member.start();
+        assertThat(changes.await(files, () -> !member.isAlive()))
+            .as("%s runs after it has changed %s", member.name(), changes)
+            .isTrue();
+        member.kill();
+      }
+      files += 2;
+    }
   }
 
   static List<String> olderReleases() {
@@ -114,7 +145,7 @@ class ReleasedClusterTest {
     return features;
   }
 
-  private void assertServesAllDataStoredBy(String release) throws Exception {
+  private void assertServesAllDataStoredBy(String release, boolean killed) throws Exception {
     Set<OptionalReplicationFeature> features = assumeRecordedFeatures(release);
     ReleasedDataArchive released = ReleasedDataArchive.unpack(release, dir);
     JsonNode expected = released.expected();
@@ -138,8 +169,11 @@ class ReleasedClusterTest {
           }
         }
       }
-      DaemonCluster cluster = testbed.cluster().startPounds().start();
-      TestClusterMember leader = awaitPromotion(cluster);
+      DaemonCluster cluster = testbed.cluster().startPounds();
+      if (killed) {
+        killDuringFirstStart(cluster);
+      }
+      TestClusterMember leader = awaitPromotion(cluster.start());
 
       assertRecords(testbed, expected.required("records"));
       assertWrittenToPoundAndKernel(testbed, leader, expected.required("records"));

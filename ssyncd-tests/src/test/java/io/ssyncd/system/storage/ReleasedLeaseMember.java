@@ -14,7 +14,7 @@ import java.time.Duration;
 import java.util.Optional;
 
 /**
- * A member that runs on the jars of release 1.2.0. For each line of its input, it tries to acquire
+ * A member that runs on the jars of release 1.3.0. For each line of its input, it tries to acquire
  * that lease, and writes the token or 0 to the map {@code tokens}.
  */
 final class ReleasedLeaseMember {

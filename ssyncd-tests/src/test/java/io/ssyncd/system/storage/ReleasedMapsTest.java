@@ -2,8 +2,8 @@ package io.ssyncd.system.storage;
 
 import static io.ssyncd.testkit.release.EmbeddedMapCluster.textMap;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assertions.assertTimeout;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.core.type.TypeReference;
@@ -13,9 +13,9 @@ import io.ssyncd.embed.ClusterMember;
 import io.ssyncd.embed.Lease;
 import io.ssyncd.embed.NotAppliedException;
 import io.ssyncd.embed.TestCluster;
-import io.ssyncd.embed.Transaction;
 import io.ssyncd.testkit.DaemonProcess;
 import io.ssyncd.testkit.ExternalCommand;
+import io.ssyncd.testkit.UnpackedDistribution;
 import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.EmbeddedMapCluster;
 import java.io.IOException;
@@ -26,9 +26,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.StringJoiner;
-import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -37,12 +36,15 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Runs this build's library on the maps that an earlier release stored, and beside that release.
+ * Runs this build's library on the maps that an earlier release stored, and beside release 1.3.0.
  */
 @Tag("compatibility")
 class ReleasedMapsTest {
   private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final Duration TIME_TO_LIVE = Duration.ofMinutes(1);
+
+  /** The seed chooses the first kill, so that different runs cover all steps. */
+  private static final int FILES_BETWEEN_KILLS = 11;
 
   /** The exit code of {@code scripts/build-release} without the Git history. */
   private static final int NO_HISTORY = 69;
@@ -120,72 +122,90 @@ class ReleasedMapsTest {
     }
   }
 
-  @Test
-  @Timeout(value = 15, unit = TimeUnit.MINUTES)
-  void enablesLeasesAndTransactionsOnlyAfterTheLastMemberIsUpgraded() throws Exception {
-    Path release = buildRelease("1.1.0");
-    ReleasedDataArchive.extract("1.1.0", "maps.tgz", dir);
+  /**
+   * Each round kills all members at a later step of their first start. The last step is a lease,
+   * for which a cluster without an identity must have stored one.
+   */
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesWithStickTablesAndMaps")
+  @Timeout(value = 10, unit = TimeUnit.MINUTES)
+  void losesNothingIfKilledDuringTheFirstStart(String release) throws Exception {
     Map<String, Map<String, String>> expected =
-        readMaps(ReleasedDataArchive.resource("1.1.0", "maps.json"));
-    try (EmbeddedMapCluster cluster = EmbeddedMapCluster.start(dir, List.of("n1", "n2"))) {
-      // No running member has seen n3 yet, so its release is unknown.
-      assertNewCallsFail(cluster, "after all members run it");
-
-      try (DaemonProcess old = startOldMember(release, "first.log")) {
-        assertOldMemberWritesAndHolds(old, "joined", expected);
-        assertNewCallsFail(cluster, "upgrade n3");
-        put(cluster, "through-the-log", expected);
-        assertOldMemberWritesAndHolds(old, "after-refusals", expected);
-      }
-
-      put(cluster, "through-a-snapshot", expected);
-      // A purge makes the running members take a Raft snapshot and discard the earlier log entries.
-      ClusterMember leader = cluster.awaitAllMembersCaughtUp();
-      leader.node().purge(record -> false, /* dryRun= */ false);
-      long snapshotIndex = leader.node().logFigures().snapshotIndex();
-      try (DaemonProcess old = startOldMember(release, "second.log")) {
-        assertOldMemberWritesAndHolds(old, "restarted", expected);
-        assertThat(dir.resolve("n3/log/ssyncd-" + snapshotIndex + ".snapshot")).exists();
-        assertThat(old.readLog()).as("n3 received the snapshot").doesNotContain("Saved a snapshot");
-        assertNewCallsFail(cluster, "upgrade n3");
-        assertOldMemberWritesAndHolds(old, "before-the-upgrade", expected);
-      }
-
-      cluster.add(dir, ReleasedMapMember.NAME);
-      for (ClusterMember member : cluster.members()) {
-        try (Lease lease =
-            await("leases on " + member.name())
-                .atMost(TIMEOUT)
-                .ignoreExceptionsMatching(error -> error.getCause() instanceof NotAppliedException)
-                .until(() -> member.tryAcquire("job", TIME_TO_LIVE).join(), Optional::isPresent)
-                .orElseThrow()) {
-          Transaction write = member.transaction().ifHeld(lease);
-          assertThat(write.put(textMap(member, "flags"), member.name(), "fenced").commit().join())
-              .isTrue();
-          expected.get("flags").put(member.name(), "fenced");
+        readMaps(ReleasedDataArchive.resource(release, "maps.json"));
+    int files = 1 + Math.floorMod(Long.getLong("ssyncd.seed", 0), FILES_BETWEEN_KILLS);
+    int kills = 0;
+    for (; killFirstStart(release, dir.resolve("after-" + files), files); kills++) {
+      try (EmbeddedMapCluster cluster = EmbeddedMapCluster.start(dir.resolve("after-" + files))) {
+        assertAllMembersHold(cluster, expected);
+        for (ClusterMember member : cluster.members()) {
+          awaitLease(member, member.name()).close();
         }
+        assertThat(cluster.members().stream().map(each -> each.node().clusterIdentity()).distinct())
+            .hasSize(1);
+        assertThat(cluster.awaitAllMembersCaughtUp().node().compareDigests().join().equal())
+            .isTrue();
+        // The last member may lead without a quorum, with a checkpoint of a stored lease pending.
+        assertTimeout(TIMEOUT.dividedBy(2), cluster::close);
       }
-      cluster.awaitAllMembersCaughtUp();
-      assertAllMembersHold(cluster, expected);
+      files += FILES_BETWEEN_KILLS;
+    }
+    assertThat(kills).isGreaterThan(1);
+  }
+
+  /** Returns false if the start ended before it had changed that many files. */
+  private static boolean killFirstStart(String release, Path data, int files) throws Exception {
+    ReleasedDataArchive.extract(release, "maps.tgz", Files.createDirectory(data));
+    try (ChangedFiles changes = new ChangedFiles(List.of(data));
+        DaemonProcess members =
+            startProgram(
+                UnpackedDistribution.currentBuild().home(),
+                FirstStart.class,
+                List.of(data.toString()),
+                Path.of(data + ".log"))) {
+      boolean killed = changes.await(files, () -> !members.isAlive());
+      if (killed) {
+        members.kill();
+      } else {
+        assertThat(members.awaitExit()).as(members.readLogTail(30)).isZero();
+      }
+      return killed;
+    }
+  }
+
+  /** Starts all three members in the given directory, and exits once they grant leases. */
+  static final class FirstStart {
+    private FirstStart() {}
+
+    public static void main(String[] args) throws Exception {
+      ClusterMember member = EmbeddedMapCluster.start(Path.of(args[0])).members().get(0);
+      CountDownLatch granted = new CountDownLatch(1);
+      var unused =
+          member.runExclusively("first start", Duration.ofMinutes(1), lease -> granted.countDown());
+      granted.await();
+      Runtime.getRuntime().halt(0);
     }
   }
 
   @Test
   @Timeout(value = 15, unit = TimeUnit.MINUTES)
-  void sharesLeasesAndDigestsWithAMemberOfRelease120() throws Exception {
-    Path release = buildRelease("1.2.0");
+  void sharesLeasesAndDigestsWithAMemberOfRelease130() throws Exception {
+    Path release = buildRelease("1.3.0");
     // The archive has leases of dead holders, so the new members commit checkpoints throughout.
-    ReleasedDataArchive.extract("1.2.0", "maps.tgz", dir);
+    ReleasedDataArchive.extract("1.3.0", "maps.tgz", dir);
     try (EmbeddedMapCluster cluster = EmbeddedMapCluster.start(dir, List.of("n1", "n2"))) {
       ClusterMember member = cluster.members().get(0);
-      long token = readLeases("1.2.0").required("lastToken").asLong();
+      long token = readLeases("1.3.0").required("lastToken").asLong();
       for (String leader : List.of("n2", "n3")) {
         Lease lease = awaitLease(member, "job");
         assertThat(lease.token()).isGreaterThan(token);
         // The purge discards the log, so the old member must load a snapshot of this release.
         cluster.awaitAllMembersCaughtUp().node().purge(record -> false, /* dryRun= */ false);
         try (DaemonProcess old =
-            startOldMember(release, ReleasedLeaseMember.class, leader + ".log")) {
+            startProgram(
+                release,
+                ReleasedLeaseMember.class,
+                List.of(dir.toString()),
+                dir.resolve(leader + ".log"))) {
           assertThat(acquireOnOldMember(old, member, "job")).isZero();
           await()
               .atMost(TIMEOUT)
@@ -213,6 +233,7 @@ class ReleasedMapsTest {
   private static Lease awaitLease(ClusterMember member, String name) {
     return await(name)
         .atMost(TIMEOUT)
+        .ignoreExceptionsMatching(error -> error.getCause() instanceof NotAppliedException)
         .until(() -> member.tryAcquire(name, TIME_TO_LIVE).join(), Optional::isPresent)
         .orElseThrow();
   }
@@ -238,15 +259,6 @@ class ReleasedMapsTest {
     return Path.of(build.assertSuccess().stdout().strip());
   }
 
-  private DaemonProcess startOldMember(Path release, String logName) throws Exception {
-    return startOldMember(release, ReleasedMapMember.class, logName);
-  }
-
-  private DaemonProcess startOldMember(Path release, Class<?> program, String logName)
-      throws Exception {
-    return startProgram(release, program, List.of(dir.toString()), dir.resolve(logName));
-  }
-
   /** Starts a test program on the jars of a distribution. */
   static DaemonProcess startProgram(
       Path release, Class<?> program, List<String> arguments, Path log) throws Exception {
@@ -257,47 +269,6 @@ class ReleasedMapsTest {
     }
     return DaemonProcess.startProgram(
         List.of(), classPath.toString(), program, arguments, Map.of(), log);
-  }
-
-  /** A member that has halted cannot write. */
-  private void assertOldMemberWritesAndHolds(
-      DaemonProcess old, String key, Map<String, Map<String, String>> expected) throws IOException {
-    Path report = dir.resolve(key + ".json");
-    old.sendLine(key);
-    await(key).atMost(TIMEOUT.multipliedBy(2)).until(() -> Files.exists(report) || !old.isAlive());
-    assertThat(report).as(old.readLogTail(30)).exists();
-    expected.get("flags").put(key, ReleasedMapMember.VALUE);
-    assertThat(readMaps(report)).isEqualTo(expected);
-  }
-
-  private static void assertNewCallsFail(EmbeddedMapCluster cluster, String advice) {
-    for (ClusterMember member : cluster.members()) {
-      Transaction write = member.transaction().put(textMap(member, "flags"), "refused", "applied");
-      List<Supplier<CompletableFuture<?>>> calls =
-          List.of(() -> member.tryAcquire("job", TIME_TO_LIVE), write::commit);
-      for (Supplier<CompletableFuture<?>> call : calls) {
-        // Only the advice may lag, until the old member's announcement has arrived.
-        await(advice)
-            .atMost(TIMEOUT)
-            .pollInSameThread()
-            .until(() -> messageOfRefusal(call.get()), message -> message.contains(advice));
-      }
-    }
-  }
-
-  private static String messageOfRefusal(CompletableFuture<?> call) {
-    return assertThatThrownBy(call::join)
-        .cause()
-        .isInstanceOf(NotAppliedException.class)
-        .hasMessageContaining("need release 1.2.0 or later on every member")
-        .actual()
-        .getMessage();
-  }
-
-  private static void put(
-      EmbeddedMapCluster cluster, String key, Map<String, Map<String, String>> expected) {
-    textMap(cluster.members().get(0), "flags").put(key, "new").join();
-    expected.get("flags").put(key, "new");
   }
 
   private static Map<String, Map<String, String>> readMaps(Path json) throws IOException {

@@ -22,7 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,7 +46,6 @@ public final class FollowerCatchUp {
   private final LastContactTracker lastContact;
   private final RaftLogEventCounters counters;
   private final FreeSpace space;
-  private final Supplier<CompletableFuture<?>> appendNoOp;
 
   /** Atomix replaces a follower's reader whenever it resets that follower's progress. */
   private final Map<RaftLogReader, Follower> followers = new IdentityHashMap<>();
@@ -75,14 +73,12 @@ public final class FollowerCatchUp {
       RaftServerProtocol network,
       LastContactTracker lastContact,
       RaftLogEventCounters counters,
-      FreeSpace space,
-      Supplier<CompletableFuture<?>> appendNoOp) {
+      FreeSpace space) {
     this.context = context;
     this.network = network;
     this.lastContact = lastContact;
     this.counters = counters;
     this.space = space;
-    this.appendNoOp = appendNoOp;
   }
 
   /** Sends a request that Atomix has just built. A response completes on the Raft thread. */
@@ -198,10 +194,6 @@ public final class FollowerCatchUp {
                     // The follower needs the snapshot's last entry too, because elections compare
                     // its term.
                     follower.reader.startAt(sender.index());
-                    if (context.getLogWriter().getLastIndex() <= sender.index()) {
-                      // Releases up to 1.2.0 load a snapshot only together with the next entry.
-                      var unused = appendNoOp.get();
-                    }
                   }
                 },
                 context.getThreadContext());

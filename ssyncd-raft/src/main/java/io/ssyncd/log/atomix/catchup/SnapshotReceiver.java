@@ -28,9 +28,6 @@ import org.slf4j.LoggerFactory;
 public final class SnapshotReceiver {
   private static final Logger log = LoggerFactory.getLogger(SnapshotReceiver.class);
 
-  /** Releases up to 1.2.0 send Atomix's format version in place of a checksum. */
-  private static final int NO_CHECKSUM = 1;
-
   /** A leader has at most 48 chunks in flight, and repeats those that are rejected. */
   private static final int MAX_QUEUED_CHUNKS = 128;
 
@@ -152,9 +149,7 @@ public final class SnapshotReceiver {
     }
     draft.write(chunk.data(), data.position(), data.remaining());
     if (chunk.complete()) {
-      if (draft.bodyBytes() != current.bodyBytes
-          || (chunk.snapshotVersion() != NO_CHECKSUM
-              && chunk.snapshotVersion() != draft.checksum())) {
+      if (draft.bodyBytes() != current.bodyBytes || chunk.snapshotVersion() != draft.checksum()) {
         throw new IOException("it has a wrong length or checksum");
       }
       draft.finish();

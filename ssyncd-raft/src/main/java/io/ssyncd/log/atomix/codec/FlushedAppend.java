@@ -5,7 +5,7 @@ import io.atomix.protocols.raft.protocol.AppendResponse;
 
 /**
  * The messages of an append that needs no announcement of its commit. {@link WireFormat} encodes
- * each as the ordinary message and one more byte, which releases up to 1.2.0 ignore.
+ * each as the ordinary message and one more byte.
  */
 public final class FlushedAppend {
   private FlushedAppend() {}

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes Raft messages and ssyncd's own requests between members. The formats must not
- * change, because members that run older releases must still be able to read them. Start with
- * {@link WireFormat}.
+ * change, because members of release 1.3.0 must be able to read them. Start with {@link
+ * WireFormat}.
  */
 @NullMarked
 package io.ssyncd.log.atomix.codec;

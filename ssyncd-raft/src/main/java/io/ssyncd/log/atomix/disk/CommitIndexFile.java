@@ -13,8 +13,8 @@ import java.util.Optional;
  * thread-safe.
  *
  * <p>The file is never synced. It survives a killed process, but after a power failure it can be
- * damaged, or older or newer than the log. Releases up to 1.1.0 leave it unchanged. Its content
- * must therefore be checked against the log, see {@link Content#committedPrefixOf}.
+ * damaged, or older or newer than the log. Its content must therefore be checked against the log,
+ * see {@link Content#committedPrefixOf}.
  */
 public final class CommitIndexFile implements Closeable {
   public static final String FILE = "committed";

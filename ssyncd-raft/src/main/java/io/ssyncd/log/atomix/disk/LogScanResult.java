@@ -53,8 +53,7 @@ record LogScanResult(
       boolean isFirst = validSegments.isEmpty() && segmentsAfterDamage.isEmpty();
       boolean continues =
           isFirst || (segmentsAfterDamage.isEmpty() && found.firstIndex() == last + 1);
-      // An empty segment after a crash is dropped. Earlier releases would take it for an empty log,
-      // and vote for any candidate.
+      // An empty segment after a crash is dropped.
       boolean usable =
           !found.isUnreadable() && (isFirst || found.lastIndex() >= found.firstIndex());
       if (usable

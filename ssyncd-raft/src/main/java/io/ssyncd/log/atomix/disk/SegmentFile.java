@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>A header of 64 bytes: version (4), segment number (8), first index (8), file size (4) and
- *       unused fields. Its last 8 bytes hold a {@link #markedChecksum} of those four fields.
- *       Releases up to 1.2.0 write zeros there, and ignore the checksum.
+ *       unused fields. Its last 8 bytes hold a {@link #markedChecksum} of those four fields. A file
+ *       from before 1.3.0 has zeros there.
  *   <li>The entries, each with a length (4), the payload's CRC-32 (4) and the payload.
  *   <li>A length of 0, which marks the end.
  * </ul>

@@ -14,9 +14,9 @@ import org.slf4j.LoggerFactory;
  * bytes) and a vote, and has no checksum. This class adds a checksummed copy of the term in the
  * same sector, and reads only the copy. It stores no vote, because {@link VoteLedger} does.
  *
- * <p>The copy is missing or outdated after a release up to 1.2.0 has run. The member then returns
- * to the last term in which it voted or acknowledged an entry. That is safe, because it has helped
- * neither to elect a leader nor to commit an entry in any later term.
+ * <p>The copy can be damaged, and a file that was last written before 1.3.0 has no current one. The
+ * member then returns to the last term in which it voted or acknowledged an entry. That is safe,
+ * because it has helped neither to elect a leader nor to commit an entry in any later term.
  */
 public final class TermFile {
   private static final Logger log = LoggerFactory.getLogger(TermFile.class);

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Refuses every request from a member with another {@link ClusterIdentity}. A member that has an
- * identity sends each subject as {@code SUBJECT@ID}. Older releases refuse any change to the
- * handshake, and a cluster can gain its identity while its connections are open. Thread-safe.
+ * identity sends each subject as {@code SUBJECT@ID}, because the identity can change while its
+ * connections are open. Thread-safe.
  */
 public final class IdentityGuard implements SubjectRouter {
   private final String self;

@@ -22,7 +22,7 @@ public sealed interface JoinDecision {
   /**
    * Starts to take part in Raft.
    *
-   * @param identity null if a member runs a release that has no identities
+   * @param identity null if the cluster's stored data has none yet
    * @param existing the state of the member with the newest Raft configuration, or null if all
    *     configured members vote because the cluster is new
    * @param catchUpTarget the entry that this member must reach before it votes freely

@@ -145,8 +145,9 @@ public final class JoinPolicy {
     if (!majority || rejected) {
       return new JoinDecision.Wait(null, null);
     }
-    // A member of an older release forms the cluster without waiting for an identity.
-    return membersThat(peer -> !peer.supportsIdentity() || peer.hasJoined()).isEmpty()
+    // A directory from before 1.2.0 can hold a Raft configuration, but neither an entry nor an
+    // identity. Its member takes part in no ballot, so the identity is committed later instead.
+    return membersThat(PeerState::hasJoined).isEmpty()
         ? new JoinDecision.Form(founders)
         : JoinDecision.Join.newCluster(null);
   }

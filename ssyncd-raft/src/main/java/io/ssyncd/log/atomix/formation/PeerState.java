@@ -11,14 +11,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The response to a {@link StateRequest}. The encoding is a version byte (2) and the components in
- * order. Releases up to 1.1.0 respond with only a {@link ClusterStateResponse}, whose version is 1.
+ * order.
  *
- * @param supportsIdentity false for those releases
  * @param backup the fingerprint of the backup that the member was started with, or 0
  * @param catchUpTarget the entry that a member must reach after it has lost its log
  */
 public record PeerState(
-    boolean supportsIdentity,
     long directoryId,
     @Nullable ClusterIdentity identity,
     FormationVote vote,
@@ -56,7 +54,7 @@ public record PeerState(
       return identity == null && hasHistory();
     }
     return (identity != null && identity.text().equals(other.text()))
-        || (supportsIdentity && other.replaces(identity, member, directoryId));
+        || other.replaces(identity, member, directoryId);
   }
 
   public byte[] encode() {
@@ -71,20 +69,9 @@ public record PeerState(
    * @throws IllegalArgumentException if the bytes are malformed
    */
   public static PeerState decode(byte[] bytes) {
-    if (bytes.length > 0 && bytes[0] < VERSION) {
-      return new PeerState(
-          /* supportsIdentity= */ false,
-          0,
-          null,
-          FormationVote.NONE,
-          0,
-          LastLogPosition.EMPTY,
-          ClusterStateResponse.decode(bytes));
-    }
     FieldReader from =
         new FieldReader("the member state", bytes, MAX_BYTES).requireVersion(VERSION);
     return new PeerState(
-        /* supportsIdentity= */ true,
         from.readI64(),
         ClusterIdentity.read(from),
         FormationVote.read(from),

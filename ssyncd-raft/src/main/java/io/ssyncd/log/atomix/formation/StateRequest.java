@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Asks a member for its {@link PeerState}, and optionally for its vote in a {@link
- * FormationBallot}. Releases up to 1.1.0 send an empty request, and ignore the content of this one.
+ * FormationBallot}.
  *
  * @param ballot the Paxos ballot, or 0 for a request that changes nothing
  * @param proposal the identity to accept, or null in a prepare request

@@ -17,25 +17,23 @@
  * <h2>The identity</h2>
  *
  * <p>The identity has 64 random bits and is stored in {@code log/cluster-id}. The handshake does
- * not carry it, because older releases refuse any change to the handshake.
+ * not carry it, because it can change while connections are open.
  *
  * <ul>
  *   <li>Members with empty directories start. They agree on an identity by single-decree Paxos
- *       before Raft starts, so a crash cannot split them. If one runs release 1.1.0 or older, they
- *       start without an identity.
+ *       before Raft starts, so a crash cannot split them.
  *   <li>A member without a log finds a cluster. It stores that cluster's identity. If it finds
  *       several, it joins the one with a majority, or waits.
  *   <li>A majority has lost its logs, and all members respond. The longest remaining log continues,
  *       and may lack acknowledged writes. The members warn in their logs and change to a new
  *       identity, so the old directories are rejected if they return.
- *   <li>A cluster has no identity. The leader commits one when all members respond and support it.
- *       Each directory has a random ID, and the identity lists those of the members at that time.
- *       No other log without an identity is accepted.
+ *   <li>The stored data has no identity. The leader commits one when all members respond. Each
+ *       directory has a random ID, and the identity lists those of the members at that time. No
+ *       other log without an identity is accepted.
  *   <li>A majority starts with the same backup. Each founder turns the file into the same snapshot
  *       and first log entries. The log continues after the backup's index, with a new identity. Old
  *       members without a quorum are ignored.
- *   <li>{@code -M} promotes a host in pair mode. The host replaces its identity. A log without one
- *       gets it only when an upgraded second host has joined.
+ *   <li>{@code -M} promotes a host in pair mode. The host replaces its identity.
  * </ul>
  *
  * <p>A voter that lost its data directory has forgotten which log entries it acknowledged. It

@@ -44,8 +44,8 @@ public final class CommitIndexNotifier {
   private static final Duration BUSY_INTERVAL = Duration.ofMillis(35);
 
   /**
-   * How long no commit is inferred after a term's first commit, and after a follower has declined.
-   * A promotion waits for several commits, and a follower of an older release always declines.
+   * How long no commit is inferred after a term's first commit, because a promotion waits for
+   * several commits.
    */
   public static final Duration INFERENCE_PAUSE = Duration.ofSeconds(1);
 
@@ -100,7 +100,6 @@ public final class CommitIndexNotifier {
    * thread.
    */
   void onInferenceDeclined(MemberId follower, long knownCommitIndex) {
-    inferenceResumesNanos = System.nanoTime() + INFERENCE_PAUSE.toNanos();
     sentCommitIndexes.put(follower, knownCommitIndex);
     sendCommitIndexTo(follower::equals);
   }

@@ -41,8 +41,6 @@ import org.jspecify.annotations.Nullable;
  *   <li><b>Four or more voters.</b> Two copies are no quorum, so the leader announces each commit.
  *   <li><b>Slow disks.</b> The leader waits only briefly for its flush. It then sends an ordinary
  *       request, so that the flushes overlap. It does the same while a follower's disk is slow.
- *   <li><b>Mixed releases.</b> An older follower reads an ordinary request and returns an ordinary
- *       response, so it receives an announcement. An older leader sends only ordinary requests.
  *   <li><b>Lost logs.</b> A wiped or rolled-back leader votes only for logs as long as those that
  *       its peers report. A request of its former process could arrive after that report. The
  *       follower would then commit an entry that the former leader has lost and may vote against. A

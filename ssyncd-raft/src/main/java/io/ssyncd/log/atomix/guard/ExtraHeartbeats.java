@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An extra heartbeat is an empty AppendEntries request with prevLogIndex 0. It cannot change a
  * follower's log or commit index, and its response acknowledges no entry. It may therefore be sent
- * from another thread, and be answered without a sync. Every release accepts it.
+ * from another thread, and be answered without a sync.
  *
  * <p>The heartbeats stop if no slow disk explains the silence, or if the leader's disk hangs. The
  * followers then elect another leader.

@@ -428,7 +428,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
 
   /**
    * Keeps the log from growing at the end of a leadership transfer. Atomix uses the same error type
-   * for a request that it has not appended, so the clients of all releases retry.
+   * for a request that it has not appended, so the client retries.
    */
   private <Q, A extends RaftResponse> Function<Q, CompletableFuture<A>> rejectDuringTransfer(
       Function<Q, CompletableFuture<A>> handler, Supplier<RaftResponse.Builder<?, A>> response) {

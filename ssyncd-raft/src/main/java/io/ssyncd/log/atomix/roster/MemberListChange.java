@@ -14,10 +14,11 @@ import java.util.SortedMap;
  *   <li>Type 1, add or update: the member.
  *   <li>Type 2, remove: the member's name.
  *   <li>Type 3, initialise: the number of members, then each member.
- *   <li>Type 4, adopt an identity: the {@link ClusterIdentity}. Releases up to 1.1.0 halt on it.
+ *   <li>Type 4, adopt an identity: the {@link ClusterIdentity}.
  * </ul>
  *
- * <p>A format change needs a new version, so that older members halt instead of diverging.
+ * <p>A format change needs a new version, so that members that cannot read it halt instead of
+ * diverging.
  */
 public sealed interface MemberListChange {
   /** Adds a member, or changes the address of an existing member. */
@@ -31,7 +32,7 @@ public sealed interface MemberListChange {
    */
   record Initialize(SortedMap<String, MemberAddress> members) implements MemberListChange {}
 
-  /** Gives an identity to a cluster that an older release formed. Only the first one counts. */
+  /** Gives an identity to a cluster whose stored data has none. Only the first one counts. */
   record AdoptIdentity(ClusterIdentity identity) implements MemberListChange {}
 
   byte VERSION = 1;

@@ -69,10 +69,7 @@ public final class Membership implements ClusterMembershipService {
   private void adopt(ClusterIdentity identity) {
     identities.setIdentity(identity);
     if (identity.generation() == 0) {
-      log.info(
-          "All members are upgraded, and the cluster now has the identity {}. Members can no longer"
-              + " be downgraded.",
-          identity.text());
+      log.info("The cluster now has the identity {}.", identity.text());
     } else {
       log.warn(
           "A majority of the members has lost its Raft log. The cluster continues from the logs of"

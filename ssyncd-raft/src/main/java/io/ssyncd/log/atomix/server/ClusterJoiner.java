@@ -194,7 +194,6 @@ public final class ClusterJoiner {
             flushes.measure(ChecksummedFile.FLUSHES_PER_WRITE, () -> identities.setVote(vote));
           }
           return new PeerState(
-              /* supportsIdentity= */ true,
               identities.directoryId(),
               identities.identity(),
               identities.vote(),

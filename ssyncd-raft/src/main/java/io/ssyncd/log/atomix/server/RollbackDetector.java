@@ -26,8 +26,8 @@ import org.slf4j.LoggerFactory;
  * running member. It rises only while the member is level with a leader, so restarts cannot erase
  * the evidence. It is at least the commit index, so catching up does.
  *
- * <p>Requests and responses are {@code sender's mark i64 | receiver's mark i64}. Releases up to
- * 1.2.0 refuse them. Runs on the Raft thread, unless a method says otherwise.
+ * <p>Requests and responses are {@code sender's mark i64 | receiver's mark i64}. Runs on the Raft
+ * thread, unless a method says otherwise.
  */
 public final class RollbackDetector {
   private static final Logger log = LoggerFactory.getLogger(RollbackDetector.class);
@@ -135,7 +135,7 @@ public final class RollbackDetector {
         .thenCompose(response -> receive(peer, response))
         .exceptionally(
             error -> {
-              log.trace("{} is unreachable, or too old to compare progress marks.", peer, error);
+              log.trace("Cannot compare progress marks with {}.", peer, error);
               return null;
             });
   }

@@ -23,8 +23,8 @@ import java.util.zip.CRC32C;
  */
 public final class SnapshotFrame {
   /**
-   * The maximum size of a snapshot's payload. Releases up to 1.2.0 loop forever when they receive a
-   * snapshot of more than 1 GiB. The last MiB is reserved for headers.
+   * The maximum size of a snapshot's payload. A snapshot has at most 1 GiB, which keeps its 32-bit
+   * lengths and offsets from overflowing. The last MiB is reserved for headers.
    */
   public static final int MAX_PAYLOAD_BYTES = 1023 * 1024 * 1024;
 

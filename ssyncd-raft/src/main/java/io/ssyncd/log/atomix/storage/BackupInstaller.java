@@ -118,8 +118,8 @@ public final class BackupInstaller {
       prepared = null;
       context.setTerm(TERM);
       context.getLogWriter().reset(index());
-      // A member stands for election only if its log reaches its snapshot. Without the second
-      // entry, a first leader of release 1.2.0 would send its snapshot to the other founders.
+      // A member stands for election only if its log reaches its snapshot. Every founder,
+      // also one of release 1.3.0, must end its log at ClusterIdentity.origin().
       context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
       context.getLogWriter().append(new InitializeEntry(TERM, TIMESTAMP));
       ledger.sync();

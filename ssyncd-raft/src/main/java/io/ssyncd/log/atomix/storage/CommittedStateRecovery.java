@@ -25,8 +25,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A member writes its commit index to the file {@code committed} before it applies the entries,
  * and so before it acknowledges a write to its caller. The file is never synced, so it is checked
- * against the log. A power failure, or an older release that ran meanwhile, can cause these
- * findings:
+ * against the log. A power failure can cause these findings:
  *
  * <ul>
  *   <li>The log ends before the index. The member applies the whole log, if the term of the last

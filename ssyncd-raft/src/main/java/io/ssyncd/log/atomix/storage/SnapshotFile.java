@@ -20,8 +20,8 @@ import java.util.zip.CRC32C;
  *
  * <ul>
  *   <li>A header of 64 bytes: index (8), time (8), version (4), complete flag (1) and padding. Its
- *       last 8 bytes hold a {@link SegmentFile#markedChecksum}, the CRC-32C of the body. Releases
- *       up to 1.2.0 write zeros there, and ignore the checksum.
+ *       last 8 bytes hold a {@link SegmentFile#markedChecksum}, the CRC-32C of the body. A file
+ *       from before 1.3.0 has zeros there.
  *   <li>The length of the content (4), which is 0 if no client session was ever opened.
  *   <li>The content, which a leader sends: the length of the body (4), and the body. The body is
  *       {@link AtomixServiceSnapshot Atomix's part}, followed by a {@link SnapshotFrame}.
@@ -126,7 +126,7 @@ public final class SnapshotFile implements Closeable {
     return new ContentStream();
   }
 
-  /** Protects a verified file of an earlier release from now on. That release can still read it. */
+  /** Converts a verified file from before 1.3.0. Only the checksum changes, in one write. */
   void addMissingChecksum(Path file, int checksum) throws IOException {
     if (header.getLong(CHECKSUM_OFFSET) == 0) {
       try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {

@@ -36,7 +36,7 @@ final class SnapshotFiles {
   /** Deletes the unfinished snapshots that an earlier process left behind. */
   static void deleteTempFiles(Path directory) throws IOException {
     deleteFilesWithSuffix(directory, TEMP_SUFFIX + "-*");
-    // Releases up to 1.2.0 rename a compacted log segment before they delete it.
+    // A directory from before 1.3.0 can hold compacted log segments under this name.
     deleteFilesWithSuffix(directory, ".replaced");
   }
 

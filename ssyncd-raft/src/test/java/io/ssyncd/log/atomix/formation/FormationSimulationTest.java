@@ -76,9 +76,7 @@ class FormationSimulationTest {
               new ClusterStateResponse.RaftConfiguration(0, 0, 1, voters),
               new MemberList(0, new TreeMap<>()));
       return PeerState.decode(
-          new PeerState(
-                  /* supportsIdentity= */ true, directoryId, identity, vote, 0, target, cluster)
-              .encode());
+          new PeerState(directoryId, identity, vote, 0, target, cluster).encode());
     }
 
     void step(double loss) {

@@ -27,10 +27,21 @@ public final class FormationWireSamples {
 
   private FormationWireSamples() {}
 
-  /** Returns the encodings in hexadecimal, and checks that each decodes to its sample. */
+  /** Returns the identity's text and its log entry, in hexadecimal. */
+  public static Map<String, String> storedEncodings() {
+    MemberListChange adoption = new MemberListChange.AdoptIdentity(IDENTITY);
+    assertThat(MemberListChange.decode(adoption.encode())).isEqualTo(adoption);
+    return new TreeMap<>(
+        Map.of(
+            "identity-text",
+            IDENTITY.text(),
+            "identity-adoption",
+            Bytes.of(adoption.encode()).hex()));
+  }
+
+  /** Returns the messages in hexadecimal, and checks that each decodes to its sample. */
   public static Map<String, String> encodings() {
     StateRequest request = new StateRequest(8, IDENTITY);
-    MemberListChange adoption = new MemberListChange.AdoptIdentity(IDENTITY);
     ClusterStateResponse cluster =
         new ClusterStateResponse(
             true,
@@ -44,7 +55,6 @@ public final class FormationWireSamples {
                     Map.of("lb1", new LogConfig.MemberAddress("10.0.0.1", 7777, false)))));
     PeerState state =
         new PeerState(
-            true,
             16,
             IDENTITY,
             new FormationVote(17, 18, IDENTITY),
@@ -53,14 +63,11 @@ public final class FormationWireSamples {
             cluster);
     PeerProbeMessage heartbeat = new PeerProbeMessage(22, 23, 24, new byte[] {25});
     assertThat(StateRequest.decode(request.encode())).isEqualTo(request);
-    assertThat(MemberListChange.decode(adoption.encode())).isEqualTo(adoption);
     assertThat(PeerState.decode(state.encode())).isEqualTo(state);
     assertThat(PeerProbeMessage.decode(heartbeat.encode()).encode()).isEqualTo(heartbeat.encode());
 
     HexFormat hex = HexFormat.of();
     Map<String, String> encodings = new TreeMap<>();
-    encodings.put("identity-text", IDENTITY.text());
-    encodings.put("identity-adoption", hex.formatHex(adoption.encode()));
     encodings.put("state-subject", Bytes.utf8(StateRequest.SUBJECT).hex());
     encodings.put("state-query", hex.formatHex(StateRequest.QUERY.encode()));
     encodings.put("state-request", hex.formatHex(request.encode()));

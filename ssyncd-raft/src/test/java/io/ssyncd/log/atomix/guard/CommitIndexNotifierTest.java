@@ -149,7 +149,7 @@ class CommitIndexNotifierTest {
   }
 
   @Test
-  void pausesTheInferenceAfterAnElectionAndAfterAFollowerDeclines() throws Exception {
+  void pausesTheInferenceAfterAnElection() throws Exception {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       becomeLeader(server);
       await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getCommitIndex() == 1);
@@ -168,10 +168,6 @@ class CommitIndexNotifierTest {
                 assertThat(notifier.prefersInference(beforeFirstCommit + pauseNanos - 1)).isFalse();
                 long afterPause = System.nanoTime() + pauseNanos;
                 assertThat(notifier.prefersInference(afterPause)).isTrue();
-
-                notifier.onInferenceDeclined(MemberId.from("A"), 0);
-                assertThat(notifier.prefersInference(afterPause - 1)).isFalse();
-                assertThat(notifier.prefersInference(System.nanoTime() + pauseNanos)).isTrue();
               },
               LogCluster.TIMEOUT);
     }
@@ -182,7 +178,7 @@ class CommitIndexNotifierTest {
     try (StandaloneRaftServer server = new StandaloneRaftServer(directory, NEVER)) {
       becomeLeader(server);
       await().atMost(LogCluster.TIMEOUT).until(() -> server.context.getCommitIndex() == 1);
-      MemberId older = MemberId.from("A");
+      MemberId declining = MemberId.from("A");
       List<MemberId> notified = new CopyOnWriteArrayList<>();
       CommitIndexNotifier notifier =
           new CommitIndexNotifier(
@@ -195,15 +191,15 @@ class CommitIndexNotifierTest {
       new RaftThreadExecutor(server.context)
           .runAndWait(
               () -> {
-                notifier.recordSentCommitIndex(older, 1);
+                notifier.recordSentCommitIndex(declining, 1);
                 notifier.recordSentCommitIndex(MemberId.from("B"), 1);
                 notifier.onCommit();
                 assertThat(notified).isEmpty();
-                notifier.onInferenceDeclined(older, 0);
+                notifier.onInferenceDeclined(declining, 0);
               },
               LogCluster.TIMEOUT);
 
-      assertThat(notified).containsExactly(older);
+      assertThat(notified).containsExactly(declining);
     }
   }
 

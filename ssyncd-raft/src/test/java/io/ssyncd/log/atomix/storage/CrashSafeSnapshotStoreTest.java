@@ -142,7 +142,7 @@ class CrashSafeSnapshotStoreTest {
             .as("flipped at %d", at)
             .isFalse();
       }
-      // An earlier release sends no checksum, but the state has its own.
+      // This transfer's checksum matches the damaged bytes, but the state has its own.
       assertThat(server.install("A", 2, 10, flipped(content, content.length - 20)).status())
           .isEqualTo(RaftResponse.Status.ERROR);
       assertThat(files("c")).isEmpty();
