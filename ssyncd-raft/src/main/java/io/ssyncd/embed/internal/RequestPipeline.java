@@ -13,6 +13,7 @@ import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Deque;
 import java.util.HashSet;
 import java.util.List;
@@ -397,10 +398,17 @@ public final class RequestPipeline {
 
   /**
    * Blocks until the requests submitted so far have an outcome, the deadline passes, or the thread
-   * is interrupted.
+   * is interrupted. The expiry of another holder is not awaited, because the next leader repeats
+   * it.
    */
   public synchronized void awaitEarlierRequests(long deadlineNanos) {
-    long submitted = finished + queued.size() + (inFlight == null ? 0 : inFlight.requests.size());
+    List<Request> open = new ArrayList<>(inFlight == null ? List.of() : inFlight.requests);
+    open.addAll(queued);
+    int awaited = open.size();
+    while (awaited > 0 && open.get(awaited - 1).command() instanceof LeaseCommand.Expire) {
+      awaited--;
+    }
+    long submitted = finished + awaited;
     try {
       while (finished < submitted && deadlineNanos - runtime.nanoTime() > 0) {
         runtime.waitOn(this, Duration.ofNanos(deadlineNanos - runtime.nanoTime()));
