@@ -6,11 +6,10 @@ import static io.ssyncd.embed.RecoveryRig.map;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.entry.Entry;
 import io.ssyncd.log.entry.EntryCodec;
-import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.table.state.SessionTable;
-import io.ssyncd.table.state.TableCopy;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;

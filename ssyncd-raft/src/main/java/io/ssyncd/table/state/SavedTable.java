@@ -62,28 +62,6 @@ public record SavedTable(
     others = Collections.unmodifiableSortedMap(new TreeMap<>(others));
   }
 
-  /** Creates a header for a backup with only Pound sessions and xt_recent entries. */
-  public SavedTable(
-      String cluster,
-      String member,
-      long index,
-      long epoch,
-      long savedAtMs,
-      long httpSessions,
-      long recentEntries,
-      String digest) {
-    this(
-        cluster,
-        member,
-        index,
-        epoch,
-        savedAtMs,
-        httpSessions,
-        recentEntries,
-        digest,
-        Collections.emptySortedMap());
-  }
-
   /** Returns the total number of records of all kinds. */
   public long records() {
     return httpSessions + recentEntries + others.values().stream().mapToLong(Long::longValue).sum();

@@ -196,9 +196,4 @@ public final class SavedTableReader {
   public long digestOf(Kind kind) {
     return hashSumsByKind.getOrDefault(kind, 0L);
   }
-
-  /** Returns the number of bytes read so far. */
-  public long offset() {
-    return from.offset();
-  }
 }

@@ -2,10 +2,10 @@ package io.ssyncd.node.members;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.log.entry.Entry;
-import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.embed.internal.MapService;
 import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.table.state.SessionTable;
 import java.io.ByteArrayInputStream;
