@@ -1,6 +1,6 @@
 /**
  * Starts the {@code ssyncd} process and connects the configuration, the cluster member, the control
- * socket and the metrics server. Start with {@link Main}, then read {@link DaemonRunner}.
+ * socket and the metrics server. Start with {@link Main}, then read {@code DaemonRunner}.
  */
 @NullMarked
 package io.ssyncd.daemon;

@@ -11,7 +11,11 @@ public enum Audience {
   /** Embeds a {@code ClusterMember}. Messages name builder methods and Java calls. */
   PROGRAMMER;
 
-  /** Returns this audience's version of a text. */
+  /**
+   * Returns this audience's version of a text.
+   *
+   * @hidden
+   */
   public String choose(String forOperator, String forProgrammer) {
     return this == OPERATOR ? forOperator : forProgrammer;
   }

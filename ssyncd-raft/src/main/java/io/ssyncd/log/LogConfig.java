@@ -72,66 +72,10 @@ public record LogConfig(
     }
   }
 
-  /** Creates a configuration in which this member listens on its address in {@code members}. */
-  public LogConfig(
-      String member,
-      Path directory,
-      String cluster,
-      SortedMap<String, MemberAddress> members,
-      Duration electionTimeout,
-      Duration heartbeat,
-      Durability durability,
-      Optional<TlsFiles> tls,
-      List<AddressRange> allow,
-      Optional<Pairing> pairing,
-      Optional<SharedKey> key) {
-    this(
-        member,
-        directory,
-        cluster,
-        members,
-        electionTimeout,
-        heartbeat,
-        durability,
-        tls,
-        allow,
-        pairing,
-        key,
-        Optional.empty(),
-        Audience.OPERATOR);
-  }
-
-  /**
-   * Creates a configuration without an explicit shared key. The key in {@code pairing} is used, if
-   * there is one.
-   */
-  public LogConfig(
-      String member,
-      Path directory,
-      String cluster,
-      SortedMap<String, MemberAddress> members,
-      Duration electionTimeout,
-      Duration heartbeat,
-      Durability durability,
-      Optional<TlsFiles> tls,
-      List<AddressRange> allow,
-      Optional<Pairing> pairing) {
-    this(
-        member,
-        directory,
-        cluster,
-        members,
-        electionTimeout,
-        heartbeat,
-        durability,
-        tls,
-        allow,
-        pairing,
-        Optional.empty());
-  }
-
   /**
    * Creates a configuration without TLS that accepts connections only from the members' addresses.
+   *
+   * @hidden
    */
   public LogConfig(
       String member,
@@ -151,7 +95,10 @@ public record LogConfig(
         durability,
         Optional.empty(),
         List.of(),
-        Optional.empty());
+        Optional.empty(),
+        Optional.empty(),
+        Optional.empty(),
+        Audience.OPERATOR);
   }
 
   /** Creates a configuration with the daemon's default timeouts and {@link Durability#FSYNC}. */

@@ -20,4 +20,9 @@ public record LogStatus(
     long term,
     long commitIndex,
     long appliedIndex,
-    boolean quorum) {}
+    boolean quorum) {
+  /**
+   * @hidden
+   */
+  public LogStatus {}
+}

@@ -35,7 +35,11 @@ public enum Outcome {
     this.code = code;
   }
 
-  /** Returns the byte value that represents this outcome on the wire. */
+  /**
+   * Returns the byte value that represents this outcome on the wire.
+   *
+   * @hidden
+   */
   public int code() {
     return code;
   }
@@ -44,6 +48,7 @@ public enum Outcome {
    * Returns the outcome with the given wire code.
    *
    * @throws IllegalArgumentException if the code is unknown
+   * @hidden
    */
   public static Outcome ofCode(int code) {
     for (Outcome outcome : values()) {

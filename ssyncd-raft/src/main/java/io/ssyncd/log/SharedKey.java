@@ -23,13 +23,23 @@ public final class SharedKey {
   /**
    * The minimum key length, which is the number of characters that {@code openssl rand -hex 16}
    * prints.
+   *
+   * @hidden
    */
   public static final int MIN_BYTES = 32;
 
-  /** The maximum key length in bytes. */
+  /**
+   * The maximum key length in bytes.
+   *
+   * @hidden
+   */
   public static final int MAX_BYTES = 4096;
 
-  /** The length in bytes of the HMAC that {@link #proof} returns. */
+  /**
+   * The length in bytes of the HMAC that {@link #proof} returns.
+   *
+   * @hidden
+   */
   public static final int PROOF_BYTES = 32;
 
   private static final String ALGORITHM = "HmacSHA256";
@@ -114,6 +124,7 @@ public final class SharedKey {
    * @param parts the data to authenticate; each part is prefixed with its length, so that the
    *     boundaries between parts are unambiguous
    * @return {@value #PROOF_BYTES} bytes
+   * @hidden
    */
   public byte[] proof(byte[]... parts) {
     try {
@@ -131,7 +142,11 @@ public final class SharedKey {
     }
   }
 
-  /** Encodes text as UTF-8 for use as an argument of {@link #proof}. */
+  /**
+   * Encodes text as UTF-8 for use as an argument of {@link #proof}.
+   *
+   * @hidden
+   */
   public static byte[] part(String text) {
     return text.getBytes(StandardCharsets.UTF_8);
   }

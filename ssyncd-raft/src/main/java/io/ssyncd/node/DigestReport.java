@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 public record DigestReport(
     long index, @Nullable String digest, List<Member> members, List<ScopeDigests> scopes) {
 
+  /**
+   * @hidden
+   */
   public DigestReport {
     members = List.copyOf(members);
     scopes = List.copyOf(scopes);
@@ -54,7 +57,12 @@ public record DigestReport(
    * @param index the log index of the member's latest digest, or null if it reported none
    * @param digest that digest, or null if the member reported none
    */
-  public record Member(String name, Result result, @Nullable Long index, @Nullable String digest) {}
+  public record Member(String name, Result result, @Nullable Long index, @Nullable String digest) {
+    /**
+     * @hidden
+     */
+    public Member {}
+  }
 
   /**
    * The comparison result for one farm, table or map on one member.
@@ -65,7 +73,12 @@ public record DigestReport(
    * @param digest the digest of those records, or null if not reported
    */
   public record ScopeDigest(
-      String member, Result result, @Nullable Long records, @Nullable String digest) {}
+      String member, Result result, @Nullable Long records, @Nullable String digest) {
+    /**
+     * @hidden
+     */
+    public ScopeDigest {}
+  }
 
   /**
    * The comparison results for one farm, table or map across the members.
@@ -74,6 +87,9 @@ public record DigestReport(
    * @param members one result for each compared member
    */
   public record ScopeDigests(Scope scope, List<ScopeDigest> members) {
+    /**
+     * @hidden
+     */
     public ScopeDigests {
       members = List.copyOf(members);
     }

@@ -35,6 +35,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    *
    * @param table the replicated state, with timestamps converted to this host's clock
    * @return the record to replicate under the same key, or empty to replicate nothing
+   * @hidden
    */
   default Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
     return Optional.of(local);
@@ -44,6 +45,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * Returns a digest of the local configuration that determines which sessions can be written.
    * Returns empty if this endpoint has no such configuration. Members compare the first 64
    * characters of their digests to detect configuration differences. Never blocks.
+   *
+   * @hidden
    */
   default Optional<String> configurationDigest() {
     return Optional.empty();
@@ -55,6 +58,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * differs. Called repeatedly while a leader is known. Never blocks.
    *
    * @param digest empty if this member is the leader, or if the leader has no digest
+   * @hidden
    */
   default void setLeaderProxyConfigDigest(Optional<String> digest) {}
 
@@ -100,6 +104,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    *
    * @param other the table or map; if the result is true, a {@link WriteOrder} for this endpoint
    *     may include it
+   * @hidden
    */
   default boolean takesIn(Scope other) {
     return false;
@@ -112,6 +117,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    *
    * @param importedElsewhere tests whether another endpoint restores a table. It never blocks and
    *     may be called at any time.
+   * @hidden
    */
   default void takenInElsewhere(Predicate<Scope> importedElsewhere) {}
 
@@ -124,6 +130,8 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * Returns a warning if the local proxy or kernel is reachable but would reject some of the
    * replicated records, and empty otherwise. While there is a warning, other members are preferred
    * as leader. Never blocks.
+   *
+   * @hidden
    */
   default Optional<Warning> unprepared() {
     return Optional.empty();
@@ -169,6 +177,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * is available as a warning from {@link #unprepared}. Called periodically. Never blocks.
    *
    * @param table the replicated records
+   * @hidden
    */
   default void compare(TableView table) {}
 
@@ -179,6 +188,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * its proxy. Never blocks.
    *
    * @return empty if the state is unknown
+   * @hidden
    */
   default Optional<Bytes> maintenance() {
     return Optional.empty();
@@ -190,6 +200,7 @@ public interface Endpoint extends HostRecords, AutoCloseable {
    * replicated records. Never blocks.
    *
    * @param leaderState the result of {@link #maintenance} on the leader
+   * @hidden
    */
   default void learnMaintenance(Bytes leaderState) {}
 

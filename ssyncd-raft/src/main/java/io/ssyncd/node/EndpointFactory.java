@@ -57,12 +57,16 @@ public interface EndpointFactory {
    * Does the slow, one-time work that {@link #open} needs, such as loading a native library. A slow
    * {@code open} would stall the member's main loop and could cost it the leadership. Called on the
    * thread that starts or reconfigures the member, also if the kind is not replicated at present.
+   *
+   * @hidden
    */
   default void prepareToOpen() {}
 
   /**
    * Returns warnings ("objections") about the settings for this kind of record. They are reported
    * when the configuration file is read. The method may access files.
+   *
+   * @hidden
    */
   default List<Warning> objections() {
     return List.of();
@@ -73,6 +77,8 @@ public interface EndpointFactory {
    * the kind is enabled, this method is called once by {@code ssyncd --check} and at daemon
    * startup, possibly without root. It must change nothing and return quickly. The warnings are
    * printed or logged, and do not appear in the status.
+   *
+   * @hidden
    */
   default List<Warning> findMissingHostPrerequisites() {
     return List.of();
@@ -103,6 +109,8 @@ public interface EndpointFactory {
    * Returns the paths of the programs that ssyncd runs and the files that it trusts for this kind
    * of record. Each key names the setting that holds the path. The daemon warns if other users can
    * modify these files.
+   *
+   * @hidden
    */
   default Map<String, String> files() {
     return Map.of();
@@ -138,6 +146,8 @@ public interface EndpointFactory {
    *
    * <p>This method uses only the replicated key. It is called when {@link HostRecords#part} cannot
    * find the group in this host's configuration.
+   *
+   * @hidden
    */
   default Fields partOf(SessionKey key) {
     return Fields.NONE;

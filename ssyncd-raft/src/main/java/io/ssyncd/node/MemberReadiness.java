@@ -19,21 +19,31 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects) {
   /**
    * The key in {@link #subjects} that reports whether keepalived would assign the VIP to this
    * member after a failover.
+   *
+   * @hidden
    */
   public static final String VIP = "vip";
 
   /**
    * The key in {@link #subjects} that is present only while the daemon cannot run its normal
    * readiness checks, because it is starting, delayed or stuck.
+   *
+   * @hidden
    */
   public static final String DAEMON = "daemon";
 
-  /** The key in {@link #subjects} that is present while the member is in maintenance mode. */
+  /**
+   * The key in {@link #subjects} that is present while the member is in maintenance mode.
+   *
+   * @hidden
+   */
   public static final String MAINTENANCE = "maintenance";
 
   /**
    * The key in {@link #subjects} that is present after a planned handover to the member failed its
    * verification, until a later one passes.
+   *
+   * @hidden
    */
   public static final String HANDOVER = "handover";
 
@@ -41,14 +51,23 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects) {
    * The key in {@link #subjects} for cluster faults that only this member can detect, such as a
    * broken connection to another member. Changing the leader would not fix these faults, so they do
    * not affect the choice of leader.
+   *
+   * @hidden
    */
   public static final String CLUSTER = "cluster";
 
+  /**
+   * @hidden
+   */
   public MemberReadiness {
     subjects = Collections.unmodifiableSortedMap(new TreeMap<>(subjects));
   }
 
-  /** Creates a member's readiness from the readiness that it reports for each resource. */
+  /**
+   * Creates a member's readiness from the readiness that it reports for each resource.
+   *
+   * @hidden
+   */
   public static MemberReadiness of(Map<String, Readiness> readinessByResource) {
     return new MemberReadiness(new TreeMap<>(readinessByResource));
   }
@@ -91,14 +110,22 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects) {
     return subjects.containsKey(MAINTENANCE);
   }
 
-  /** Returns a copy in which the named resource has the given readiness. */
+  /**
+   * Returns a copy in which the named resource has the given readiness.
+   *
+   * @hidden
+   */
   public MemberReadiness with(String resource, Readiness readiness) {
     SortedMap<String, Readiness> changed = new TreeMap<>(subjects);
     changed.put(resource, readiness);
     return new MemberReadiness(changed);
   }
 
-  /** Returns a copy without the readiness of the named resource. */
+  /**
+   * Returns a copy without the readiness of the named resource.
+   *
+   * @hidden
+   */
   public MemberReadiness without(String resource) {
     if (!subjects.containsKey(resource)) {
       return this;
@@ -108,7 +135,11 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects) {
     return new MemberReadiness(changed);
   }
 
-  /** Returns the Pound farms on which a fault has the given impact. */
+  /**
+   * Returns the Pound farms on which a fault has the given impact.
+   *
+   * @hidden
+   */
   public List<String> farmsWithProblem(Readiness.Impact impact) {
     String prefix = "http ";
     return subjects.entrySet().stream()

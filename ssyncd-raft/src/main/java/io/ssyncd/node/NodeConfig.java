@@ -67,33 +67,11 @@ public record NodeConfig(
     }
   }
 
-  /** Creates a configuration with the default {@link #commitInterval}. */
-  public NodeConfig(
-      Path dataDirectory,
-      LogConfig log,
-      List<Feed> feeds,
-      Promotion promotion,
-      Limits limits,
-      Duration digestEvery,
-      Materialise materialise,
-      Duration clockLimit,
-      List<Warning> warnings) {
-    this(
-        dataDirectory,
-        log,
-        feeds,
-        promotion,
-        limits,
-        digestEvery,
-        materialise,
-        clockLimit,
-        warnings,
-        COMMIT_INTERVAL);
-  }
-
   /**
    * Creates a configuration in which a member writes replicated records to its proxy and kernel
    * only when it becomes the leader, and never as a follower.
+   *
+   * @hidden
    */
   public NodeConfig(
       Path dataDirectory,
@@ -112,7 +90,8 @@ public record NodeConfig(
         digestEvery,
         Materialise.ON_PROMOTION,
         CLOCK_LIMIT,
-        warnings);
+        warnings,
+        COMMIT_INTERVAL);
   }
 
   /**
@@ -210,7 +189,11 @@ public record NodeConfig(
       return new Materialise(kinds, Map.of(), pauses, ON_PROMOTION.cpuPercent, pauses.keySet());
     }
 
-    /** Creates settings whose CPU limit applies to all record kinds. */
+    /**
+     * Creates settings whose CPU limit applies to all record kinds.
+     *
+     * @hidden
+     */
     public Materialise(
         Set<Kind> kinds,
         Map<Feed, Boolean> exceptions,
@@ -233,6 +216,8 @@ public record NodeConfig(
     /**
      * Returns whether a follower continuously writes the records of this farm, or group of tables
      * or maps, to its proxy or kernel (standby sync).
+     *
+     * @hidden
      */
     public boolean keeps(Feed feed) {
       return exceptions.getOrDefault(feed, kinds.contains(feed.kind()));
@@ -241,6 +226,8 @@ public record NodeConfig(
     /**
      * Returns whether standby sync (a follower's continuous writes to its own proxy and kernel) is
      * disabled for all farms, tables and maps.
+     *
+     * @hidden
      */
     public boolean isNone() {
       return kinds.isEmpty() && !exceptions.containsValue(true);
@@ -250,6 +237,8 @@ public record NodeConfig(
      * Returns how long a follower waits between two writes of replicated records to its own proxy
      * or kernel. Each farm has its own timer. All xt_recent tables share one, and so do all
      * nftables maps. The default is one second.
+     *
+     * @hidden
      */
     public Duration pause(Kind kind) {
       return pauses.getOrDefault(kind, Duration.ofSeconds(1));
@@ -292,32 +281,11 @@ public record NodeConfig(
       vip = List.copyOf(vip);
     }
 
-    /** Creates promotion settings with which keepalived's configuration is checked. */
-    public Promotion(
-        List<Kind> write,
-        List<InetAddress> vip,
-        Optional<Path> trackFile,
-        Duration deadline,
-        Gate gate,
-        Following following,
-        Probes probes) {
-      this(write, vip, trackFile, deadline, gate, following, probes, /* checksKeepalived= */ true);
-    }
-
-    /** Creates promotion settings without probes. */
-    public Promotion(
-        List<Kind> write,
-        List<InetAddress> vip,
-        Optional<Path> trackFile,
-        Duration deadline,
-        Gate gate,
-        Following following) {
-      this(write, vip, trackFile, deadline, gate, following, Probes.NONE);
-    }
-
     /**
      * Returns whether the leader draws the VIP to its own host, by raising its VRRP priority
      * through keepalived's track file. If false, the VIP stays where keepalived placed it.
+     *
+     * @hidden
      */
     public boolean drawsAddress() {
       return trackFile.isPresent() && !following.leadership();
@@ -326,6 +294,8 @@ public record NodeConfig(
     /**
      * Returns whether a planned handover can be verified, because the VIP follows the leader and
      * this member can tell whether it holds the VIP.
+     *
+     * @hidden
      */
     public boolean verifiesHandovers() {
       return drawsAddress() && (!vip.isEmpty() || following.notifyFifo().isPresent());
@@ -334,6 +304,8 @@ public record NodeConfig(
     /**
      * Creates promotion settings that do not use keepalived's notify FIFO. If a VIP is configured
      * without a track file, Raft leadership moves to the host that holds the VIP.
+     *
+     * @hidden
      */
     public Promotion(
         List<Kind> write,
@@ -351,7 +323,9 @@ public record NodeConfig(
               !vip.isEmpty() && trackFile.isEmpty(),
               Optional.empty(),
               List.of(),
-              Following.HOLD_DOWN));
+              Following.HOLD_DOWN),
+          Probes.NONE,
+          /* checksKeepalived= */ true);
     }
   }
 
@@ -446,21 +420,11 @@ public record NodeConfig(
       }
     }
 
-    /** Creates a probe that sends no PROXY header. */
-    public Probe(
-        String name,
-        Type type,
-        Optional<InetAddress> vip,
-        int port,
-        String host,
-        String path,
-        List<Integer> statuses,
-        Duration timeout,
-        boolean standbys) {
-      this(name, type, vip, port, host, path, statuses, timeout, standbys, ProxyProtocol.NONE);
-    }
-
-    /** Creates a probe of all balancers. */
+    /**
+     * Creates a probe of all balancers.
+     *
+     * @hidden
+     */
     public Probe(
         String name,
         Type type,
@@ -470,10 +434,24 @@ public record NodeConfig(
         String path,
         List<Integer> statuses,
         Duration timeout) {
-      this(name, type, vip, port, host, path, statuses, timeout, /* standbys= */ true);
+      this(
+          name,
+          type,
+          vip,
+          port,
+          host,
+          path,
+          statuses,
+          timeout,
+          /* standbys= */ true,
+          ProxyProtocol.NONE);
     }
 
-    /** Returns whether a response with this HTTP status passes the probe. */
+    /**
+     * Returns whether a response with this HTTP status passes the probe.
+     *
+     * @hidden
+     */
     public boolean expects(int status) {
       return statuses.isEmpty() ? status >= 200 && status < 400 : statuses.contains(status);
     }
@@ -539,7 +517,11 @@ public record NodeConfig(
       others = Map.copyOf(others);
     }
 
-    /** Creates limits that allow {@link #MAX_RECORDS} for every other record kind. */
+    /**
+     * Creates limits that allow {@link #MAX_RECORDS} for every other record kind.
+     *
+     * @hidden
+     */
     public Limits(int maxHttpSessions, int maxRecentEntries) {
       this(maxHttpSessions, maxRecentEntries, Map.of());
     }
@@ -580,6 +562,7 @@ public record NodeConfig(
    *
    * @param other the log configuration of the copy
    * @param more the warnings to append to the existing ones
+   * @hidden
    */
   public NodeConfig with(LogConfig other, List<Warning> more) {
     List<Warning> all = new ArrayList<>(warnings);

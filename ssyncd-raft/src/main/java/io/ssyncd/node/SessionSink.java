@@ -55,6 +55,8 @@ public interface SessionSink {
    * Notifies the sink of records that a log entry changed, so that it can write incrementally. An
    * empty list means that any record may have changed. Called on the thread that applies log
    * entries; must not block.
+   *
+   * @hidden
    */
   default void changed(List<Mutation> mutations) {}
 
@@ -70,7 +72,11 @@ public interface SessionSink {
    */
   default void setWriteRequestHandler(Runnable handler) {}
 
-  /** Returns the number of records that the running write has yet to send, or empty if unknown. */
+  /**
+   * Returns the number of records that the running write has yet to send, or empty if unknown.
+   *
+   * @hidden
+   */
   default OptionalLong left() {
     return OptionalLong.empty();
   }
@@ -78,6 +84,8 @@ public interface SessionSink {
   /**
    * Returns whether the proxy was restarted and the new, reachable process has not received any
    * records yet. Never blocks.
+   *
+   * @hidden
    */
   default boolean isUnwritten() {
     return false;
@@ -93,6 +101,8 @@ public interface SessionSink {
    *
    * <p>A member calls this method several times a second while it is a follower, or lacks the VIP
    * or a quorum. The calls must use at most 1% of the calling thread's time.
+   *
+   * @hidden
    */
   default Set<Scope> emptied() {
     return Set.of();
@@ -101,6 +111,8 @@ public interface SessionSink {
   /**
    * Returns whether the write failures listed in the given report no longer matter. That is the
    * case once the affected records have been deleted or the cause has been fixed. Never blocks.
+   *
+   * @hidden
    */
   default boolean isOver(ScopeReport report) {
     return false;

@@ -75,6 +75,8 @@ public interface SessionSource {
    * local timestamp.
    *
    * <p>Must not block, because it is called on one of the member's own threads.
+   *
+   * @hidden
    */
   default SessionRecord resolveBackendConflict(SessionRecord local, SessionRecord replicated) {
     return local;
@@ -90,6 +92,8 @@ public interface SessionSource {
    * Returns whether this source is "deaf" to its Pound proxy: the proxy accepts sessions from
    * ssyncd, but persistently fails to report its own session changes. Those changes cannot be
    * replicated, so the leader transfers leadership to a member with a working proxy. Never blocks.
+   *
+   * @hidden
    */
   default boolean isDeaf() {
     return false;
@@ -100,6 +104,8 @@ public interface SessionSource {
    * member became leader, and were left out of the replicated state. With a setting such as {@code
    * http.adopt = never}, a new leader replicates an existing record only when its client sends
    * another request. Returns 0 while the source is stopped. Never blocks.
+   *
+   * @hidden
    */
   default long notAdopted() {
     return 0;
@@ -109,6 +115,8 @@ public interface SessionSource {
    * Returns the number of record changes that clients have caused since the daemon started, or 0 if
    * the source does not count them. Where possible, the count excludes events that ssyncd causes by
    * writing or listing sessions. Never blocks.
+   *
+   * @hidden
    */
   default long traffic() {
     return 0;

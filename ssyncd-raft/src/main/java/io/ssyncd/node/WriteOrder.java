@@ -29,24 +29,11 @@ public record WriteOrder(
     Fence fence,
     boolean routine,
     boolean promotion) {
+  /**
+   * @hidden
+   */
   public WriteOrder {
     scopes = Set.copyOf(scopes);
-  }
-
-  /**
-   * Creates the parameters of a write that is not part of a new leader's promotion.
-   *
-   * @param routine true for a follower's periodic write (standby sync); false for a write that an
-   *     operator requested
-   */
-  public WriteOrder(
-      TableView table,
-      Set<Scope> scopes,
-      boolean dryRun,
-      boolean force,
-      Fence fence,
-      boolean routine) {
-    this(table, scopes, dryRun, force, fence, routine, /* promotion= */ false);
   }
 
   /**
@@ -55,6 +42,7 @@ public record WriteOrder(
    *
    * @param table the replicated state to write
    * @param fence the condition that must stay true for the write to continue
+   * @hidden
    */
   public static WriteOrder ofPromotion(TableView table, Fence fence) {
     return new WriteOrder(
@@ -72,13 +60,24 @@ public record WriteOrder(
    * serves no clients.
    *
    * @param scopes the farms, tables or maps to write; empty for all that the sink handles
+   * @hidden
    */
   public static WriteOrder ofStandbySync(TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
-        table, scopes, /* dryRun= */ false, /* force= */ false, fence, /* routine= */ true);
+        table,
+        scopes,
+        /* dryRun= */ false,
+        /* force= */ false,
+        fence,
+        /* routine= */ true,
+        /* promotion= */ false);
   }
 
-  /** Creates the parameters of a write that an operator requested with {@code ssyncdctl write}. */
+  /**
+   * Creates the parameters of a write that an operator requested with {@code ssyncdctl write}.
+   *
+   * @hidden
+   */
   public static WriteOrder ofOperatorRequest(TableView table, WriteRequest request, Fence fence) {
     Scope scope = request.scope();
     Set<Scope> scopes = scope == null ? Set.of() : Set.of(scope);
@@ -89,6 +88,7 @@ public record WriteOrder(
    * Creates the parameters of an operator's write that is neither a dry run nor forced.
    *
    * @param scopes the farms, tables or maps to write; empty for all that the sink handles
+   * @hidden
    */
   public static WriteOrder ofOperatorRequest(TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(table, scopes, /* dryRun= */ false, /* force= */ false, fence);
@@ -97,16 +97,26 @@ public record WriteOrder(
   /**
    * Creates the parameters of a follower's periodic write (standby sync) to a proxy that may be
    * serving clients during the write.
+   *
+   * @hidden
    */
   public static WriteOrder ofStandbySyncToLiveProxy(
       TableView table, Set<Scope> scopes, Fence fence) {
     return new WriteOrder(
-        table, scopes, /* dryRun= */ false, /* force= */ true, fence, /* routine= */ true);
+        table,
+        scopes,
+        /* dryRun= */ false,
+        /* force= */ true,
+        fence,
+        /* routine= */ true,
+        /* promotion= */ false);
   }
 
   /**
    * Returns whether the destination may be serving clients during the write; see {@link
    * #ofStandbySyncToLiveProxy}.
+   *
+   * @hidden
    */
   public boolean allowsConcurrentClientTraffic() {
     return routine && force;
@@ -115,25 +125,37 @@ public record WriteOrder(
   /**
    * Creates the parameters of a write that is neither a follower's periodic write (standby sync)
    * nor part of a new leader's promotion. An example is a write that an operator requested.
+   *
+   * @hidden
    */
   public WriteOrder(
       TableView table, Set<Scope> scopes, boolean dryRun, boolean force, Fence fence) {
-    this(table, scopes, dryRun, force, fence, /* routine= */ false);
+    this(table, scopes, dryRun, force, fence, /* routine= */ false, /* promotion= */ false);
   }
 
-  /** Returns whether this is a follower's periodic write. Equivalent to {@link #routine}. */
+  /**
+   * Returns whether this is a follower's periodic write. Equivalent to {@link #routine}.
+   *
+   * @hidden
+   */
   public boolean isStandbySync() {
     return routine;
   }
 
   /**
    * Returns whether this is a follower's periodic write to a destination that serves no clients.
+   *
+   * @hidden
    */
   public boolean targetsIdleStandby() {
     return routine && !force;
   }
 
-  /** Returns a copy that writes the given farms, tables or maps instead. */
+  /**
+   * Returns a copy that writes the given farms, tables or maps instead.
+   *
+   * @hidden
+   */
   public WriteOrder withScopes(Set<Scope> newScopes) {
     return new WriteOrder(table, newScopes, dryRun, force, fence, routine, promotion);
   }

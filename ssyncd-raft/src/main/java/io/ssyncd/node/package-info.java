@@ -3,8 +3,7 @@
  * Start with {@link io.ssyncd.node.SyncNode}.
  *
  * <p>An embedding program supplies a {@link io.ssyncd.node.SessionSource} and a {@link
- * io.ssyncd.node.SessionSink}. The subpackages are internal, except for {@code diff} and {@code
- * history}.
+ * io.ssyncd.node.SessionSink}. The subpackages are internal, except for {@code diff}.
  *
  * <h2>Parts</h2>
  *

@@ -29,11 +29,6 @@ public record HttpSession(HttpKey key, long backend, Bytes address, long lastAcc
   }
 
   @Override
-  public HttpSession withKey(SessionKey equal) {
-    return new HttpSession((HttpKey) equal, backend, address, lastAccessMs);
-  }
-
-  @Override
   public long usedMs() {
     return lastAccessMs;
   }

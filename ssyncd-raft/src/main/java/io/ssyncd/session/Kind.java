@@ -51,6 +51,8 @@ public enum Kind {
    *   <li>While a proxy serves clients, its own sessions take precedence over the replicated ones.
    *   <li>ssyncd may be unable to delete a session from a proxy.
    * </ul>
+   *
+   * @hidden
    */
   public boolean isProxy() {
     return this == HTTP;
@@ -59,6 +61,8 @@ public enum Kind {
   /**
    * Returns whether every ssyncd release can read this kind. Records of other kinds are proposed
    * only after all members have announced support for them.
+   *
+   * @hidden
    */
   public boolean isReadByAll() {
     return this == HTTP || this == RECENT;
@@ -67,6 +71,8 @@ public enum Kind {
   /**
    * Returns whether the timestamps of this record kind never go backwards, even if the system clock
    * is set back. That holds if the kind's source compensates for clock steps.
+   *
+   * @hidden
    */
   public boolean hasMonotonicTimestamps() {
     return this == NFT || this == HAPROXY;
@@ -76,27 +82,45 @@ public enum Kind {
    * Returns whether an application process holds these records and pushes their changes, as Pound
    * and HAProxy do. Such a process loses its records when it restarts, also sees health checks on a
    * standby, and may use secrets as keys.
+   *
+   * @hidden
    */
   public boolean isHeldByProcess() {
     return this == HTTP || this == HAPROXY;
   }
 
-  /** Returns whether this kind's timestamps ignore all steps of the wall clock. */
+  /**
+   * Returns whether this kind's timestamps ignore all steps of the wall clock.
+   *
+   * @hidden
+   */
   public boolean ignoresClockSteps() {
     return this == HAPROXY;
   }
 
-  /** Returns whether a reload replaces the proxy's process, which inherits the records. */
+  /**
+   * Returns whether a reload replaces the proxy's process, which inherits the records.
+   *
+   * @hidden
+   */
   public boolean isInheritedAtReload() {
     return this == HAPROXY;
   }
 
-  /** Returns whether a full table of this kind evicts its least recently used records. */
+  /**
+   * Returns whether a full table of this kind evicts its least recently used records.
+   *
+   * @hidden
+   */
   public boolean evictsWhenFull() {
     return this == HAPROXY;
   }
 
-  /** Returns whether the proxy of this kind can serve clients on all balancers at once. */
+  /**
+   * Returns whether the proxy of this kind can serve clients on all balancers at once.
+   *
+   * @hidden
+   */
   public boolean supportsActiveActive() {
     return this == HAPROXY;
   }
@@ -105,17 +129,27 @@ public enum Kind {
    * Returns whether these records are overrides: differences from a proxy's configuration files
    * that an operator has made. Overrides never expire. The commands that delete or restore records
    * leave them alone unless the operator names their kind.
+   *
+   * @hidden
    */
   public boolean isOverride() {
     return this == HAPROXY_SERVER || this == HAPROXY_MAP;
   }
 
-  /** Returns whether the keys and the values of all records of this kind are secrets. */
+  /**
+   * Returns whether the keys and the values of all records of this kind are secrets.
+   *
+   * @hidden
+   */
   public boolean hasSecretContents() {
     return this == HAPROXY_MAP;
   }
 
-  /** Returns whether standbys write each change as it commits, unless an interval is set. */
+  /**
+   * Returns whether standbys write each change as it commits, unless an interval is set.
+   *
+   * @hidden
+   */
   public boolean isWrittenOnCommit() {
     return this == HAPROXY;
   }
@@ -123,6 +157,8 @@ public enum Kind {
   /**
    * Returns whether each value starts with a header, {@code n u16, header[n]}, that determines the
    * record's backend and lifetime. The cluster counts and expires such records by their header.
+   *
+   * @hidden
    */
   public boolean hasTargetHeader() {
     return this == HAPROXY;
@@ -133,7 +169,11 @@ public enum Kind {
     return word;
   }
 
-  /** Returns whether {@code code} is the code of a known record kind. */
+  /**
+   * Returns whether {@code code} is the code of a known record kind.
+   *
+   * @hidden
+   */
   public static boolean isCode(int code) {
     for (Kind kind : ALL) {
       if (kind.code == code) {
@@ -147,6 +187,7 @@ public enum Kind {
    * Returns the record kind with the given code.
    *
    * @throws IllegalArgumentException if the code is unknown
+   * @hidden
    */
   public static Kind ofCode(int code) {
     for (Kind kind : ALL) {

@@ -21,11 +21,6 @@ public record OpaqueRecord(OpaqueKey key, long usedMs, Bytes value) implements S
     }
   }
 
-  @Override
-  public OpaqueRecord withKey(SessionKey equal) {
-    return new OpaqueRecord((OpaqueKey) equal, usedMs, value);
-  }
-
   /** Returns this record with its last-used time shifted by {@code ms}, but not to before 1970. */
   @Override
   public OpaqueRecord later(long ms) {

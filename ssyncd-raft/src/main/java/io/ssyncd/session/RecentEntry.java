@@ -54,11 +54,6 @@ public record RecentEntry(RecentKey key, int ttl, long... stampsMs) implements S
     return stampsMs[stampsMs.length - 1];
   }
 
-  @Override
-  public RecentEntry withKey(SessionKey equal) {
-    return new RecentEntry((RecentKey) equal, ttl, stampsMs);
-  }
-
   /** Returns the greatest timestamp, regardless of its position in the list. */
   @Override
   public long usedMs() {

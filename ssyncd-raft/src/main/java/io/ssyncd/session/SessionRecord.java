@@ -6,14 +6,6 @@ public sealed interface SessionRecord permits HttpSession, RecentEntry, OpaqueRe
   SessionKey key();
 
   /**
-   * Returns an equal record that uses the given key object. This lets records share one key object
-   * in memory.
-   *
-   * @param equal a key that equals {@link #key}
-   */
-  SessionRecord withKey(SessionKey equal);
-
-  /**
    * Returns the time of last use that is stored in the record, in wall-clock milliseconds since
    * 1970.
    */

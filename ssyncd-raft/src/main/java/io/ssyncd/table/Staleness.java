@@ -78,13 +78,19 @@ public enum Staleness {
   /**
    * How long after its start a proxy's records can be {@link #PROVISIONAL}. It covers a boot in
    * which the daemon waits for systemd's network timeout of two minutes.
+   *
+   * @hidden
    */
   public static final Duration START_WINDOW = Duration.ofMinutes(3);
 
   /** How late the daemon may notice a start. An older use precedes the start. */
   private static final Duration START_TOLERANCE = Duration.ofSeconds(30);
 
-  /** The time of an event that has not happened, or is not remembered. */
+  /**
+   * The time of an event that has not happened, or is not remembered.
+   *
+   * @hidden
+   */
   public static final long NEVER = Long.MIN_VALUE;
 
   /** What last changed a local record. */
@@ -120,6 +126,7 @@ public enum Staleness {
    * @param proxyMs when the proxy started with empty tables, or {@link #NEVER}
    * @param daemonMs when the daemon started
    * @param restoredMs when the proxy received the replicated record, or {@link Long#MAX_VALUE}
+   * @hidden
    */
   public record Start(long proxyMs, long daemonMs, long restoredMs) {
     public static final Start UNKNOWN = new Start(NEVER, NEVER, NEVER);
@@ -145,7 +152,11 @@ public enum Staleness {
     }
   }
 
-  /** Applies the rule to a proxy whose start is unknown, so that no record is provisional. */
+  /**
+   * Applies the rule to a proxy whose start is unknown, so that no record is provisional.
+   *
+   * @hidden
+   */
   public static Staleness judge(
       Use use, boolean replicated, long deletedAtMs, long clearedOrPurgedAtMs) {
     return judge(use, replicated, deletedAtMs, clearedOrPurgedAtMs, Start.UNKNOWN);
@@ -157,6 +168,7 @@ public enum Staleness {
    * @param replicated whether the cluster has a record with this key
    * @param deletedAtMs the key's last deletion, or {@link #NEVER}; a restart can forget it
    * @param clearedOrPurgedAtMs the table's last clear or purge, or {@link #NEVER}
+   * @hidden
    */
   public static Staleness judge(
       Use use, boolean replicated, long deletedAtMs, long clearedOrPurgedAtMs, Start start) {

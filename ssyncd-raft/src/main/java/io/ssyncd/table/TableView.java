@@ -6,7 +6,6 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.state.TableDigest;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +32,8 @@ public interface TableView {
    * <p>For a Pound session, only deletions by the {@code purge} and {@code clear} commands are
    * remembered. For other records, all deletions are remembered except those by the {@code clear}
    * command.
+   *
+   * @hidden
    */
   default OptionalLong droppedAtMs(SessionKey key) {
     return OptionalLong.empty();
@@ -42,6 +43,8 @@ public interface TableView {
    * Returns the time after which {@link #droppedAtMs} misses no deletion, or empty if there is
    * none. A loaded snapshot, a {@code clear}, a restore and a forgotten deletion each advance it.
    * It does not apply to Pound sessions.
+   *
+   * @hidden
    */
   default OptionalLong deletionsKnownSinceMs() {
     return OptionalLong.empty();
@@ -55,6 +58,8 @@ public interface TableView {
    * <p>The time is in milliseconds by the cluster's clock; an implementation may convert it to this
    * host's clock. The time is replicated, so it survives restarts and snapshots, unlike {@link
    * #droppedAtMs}.
+   *
+   * @hidden
    */
   default OptionalLong clearedOrPurgedAtMs(Scope scope) {
     return OptionalLong.empty();
@@ -64,6 +69,8 @@ public interface TableView {
    * Returns the latest use of any record that the table has {@linkplain
    * io.ssyncd.session.Mutation.Delete#evicted evicted} since it was last empty. The absence of an
    * older record is therefore no sign of its deletion. The time is replicated.
+   *
+   * @hidden
    */
   default OptionalLong evictedUpToMs(Scope scope) {
     return OptionalLong.empty();
@@ -78,6 +85,7 @@ public interface TableView {
    * down to whole seconds, so a new session could appear stale.
    *
    * @param record the local record, with the key under which it would be replicated
+   * @hidden
    */
   default boolean isStaleCopyOfDeletedRecord(SessionRecord record) {
     return Staleness.of(this, record.key(), Staleness.Use.at(record.usedMs())).isLeftover();
@@ -99,6 +107,7 @@ public interface TableView {
    *
    * @param scope the farm, table or map
    * @return a map from one representative record of each group to the group's size
+   * @hidden
    */
   default Map<SessionRecord, Integer> groups(Scope scope) {
     Map<SessionRecord, Integer> groups = new HashMap<>();
@@ -116,6 +125,7 @@ public interface TableView {
    * only if they are custom records, or have exceeded 4,096 targets.
    *
    * @return the counts by template: a record that has the target, but a blank client key and time
+   * @hidden
    */
   default Map<SessionRecord, Integer> countsByTarget(Scope scope) {
     Map<SessionRecord, Integer> counts = new HashMap<>();
@@ -134,6 +144,7 @@ public interface TableView {
    * @param lifetimeMs gives the lifetime for a template of {@link #countsByTarget}: zero or more,
    *     or {@link Long#MAX_VALUE} if such records never expire
    * @param visitor returns false to stop; it is called without holding a lock
+   * @hidden
    */
   default void visitExpiryCandidates(
       Scope scope,
@@ -156,12 +167,16 @@ public interface TableView {
   /**
    * Returns the feeds (farms, or groups of tables or maps) whose replication an operator has
    * started. The set survives leader changes.
+   *
+   * @hidden
    */
   SortedSet<Feed> startedFeeds();
 
   /**
    * Returns the feeds (farms, or groups of tables or maps) whose replication an operator has
    * stopped.
+   *
+   * @hidden
    */
   SortedSet<Feed> stoppedFeeds();
 
@@ -169,6 +184,8 @@ public interface TableView {
    * Returns the current epoch, which identifies the period in which one leader may commit records.
    * An epoch starts with a leader's OPEN log entry, or when a backup restore completes. The epoch's
    * number is the log index of that entry, or 0 before the first epoch.
+   *
+   * @hidden
    */
   long epoch();
 
@@ -176,6 +193,8 @@ public interface TableView {
    * Returns the only member from which the cluster currently accepts record changes, or null if
    * there is none. That member is the leader whose first log entry (OPEN) started the current
    * {@link #epoch}.
+   *
+   * @hidden
    */
   @Nullable String ingester();
 
@@ -185,13 +204,15 @@ public interface TableView {
   /**
    * Returns whether this view is also used without a quorum. Its records may then be uncommitted,
    * or older than those in the local proxy.
+   *
+   * @hidden
    */
   default boolean isLastKnown() {
     return false;
   }
 
   /**
-   * Returns the digest of the whole replicated state as 16 hexadecimal digits; see {@link
+   * Returns the digest of the whole replicated state as 16 hexadecimal digits; see {@code
    * TableDigest}.
    */
   String digest();

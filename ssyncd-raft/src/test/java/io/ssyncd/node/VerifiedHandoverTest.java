@@ -115,7 +115,8 @@ class VerifiedHandoverTest {
         "/" + name,
         List.of(),
         Probe.TIMEOUT,
-        probesStandbys);
+        probesStandbys,
+        Probe.ProxyProtocol.NONE);
   }
 
   private void moveVip(InetAddress vip) {

@@ -58,10 +58,16 @@ public final class RecordKinds {
     ALL.put(kind, reader);
   }
 
+  /**
+   * @hidden
+   */
   public static List<String> names() {
     return ALL.keySet().stream().map(Kind::word).toList();
   }
 
+  /**
+   * @hidden
+   */
   public static SortedMap<Kind, Reader> readersByKind() {
     return Collections.unmodifiableSortedMap(ALL);
   }

@@ -55,6 +55,9 @@ public record Settings(
     List<Warning> warnings,
     SortedMap<String, String> values) {
 
+  /**
+   * @hidden
+   */
   public Settings {
     kinds = List.copyOf(kinds);
     directories = List.copyOf(directories);
@@ -62,6 +65,38 @@ public record Settings(
     SortedMap<String, String> unprefixedValues = new TreeMap<>();
     values.forEach((key, value) -> unprefixedValues.put(key.replaceFirst("^ssyncd\\.", ""), value));
     values = Collections.unmodifiableSortedMap(unprefixedValues);
+  }
+
+  /**
+   * @hidden
+   */
+  @Override
+  public HookConfig hooks() {
+    return hooks;
+  }
+
+  /**
+   * @hidden
+   */
+  @Override
+  public Optional<List<FileSet>> files() {
+    return files;
+  }
+
+  /**
+   * @hidden
+   */
+  @Override
+  public Optional<DatasetReplicationConfig> data() {
+    return data;
+  }
+
+  /**
+   * @hidden
+   */
+  @Override
+  public List<DirectoryConfig> directories() {
+    return directories;
   }
 
   /**
@@ -84,7 +119,11 @@ public record Settings(
         values);
   }
 
-  /** Returns the shared directories that this member holds. */
+  /**
+   * Returns the shared directories that this member holds.
+   *
+   * @hidden
+   */
   public List<DirectoryConfig> localDirectories() {
     boolean witness = node.log().self().witness();
     return directories.stream()
@@ -107,6 +146,9 @@ public record Settings(
       Optional<String> group,
       Optional<String> viewers,
       Optional<String> secrets) {
+    /**
+     * @hidden
+     */
     public Control {
       mode = Set.copyOf(mode);
     }
@@ -143,6 +185,9 @@ public record Settings(
     /** Settings that disable all legacy compatibility features. */
     public static final Legacy NONE = new Legacy(Optional.empty(), Optional.empty(), List.of());
 
+    /**
+     * @hidden
+     */
     public Legacy {
       allow = List.copyOf(allow);
     }

@@ -25,6 +25,9 @@ public record TableDiff(
     List<RecordDiff> records,
     boolean more,
     List<String> rest) {
+  /**
+   * @hidden
+   */
   public TableDiff {
     scopes = List.copyOf(scopes);
     records = List.copyOf(records);
@@ -43,7 +46,12 @@ public record TableDiff(
    * @param second the second member's record count
    * @param equal whether the digests match
    */
-  public record ScopeDiff(Scope scope, long first, long second, boolean equal) {}
+  public record ScopeDiff(Scope scope, long first, long second, boolean equal) {
+    /**
+     * @hidden
+     */
+    public ScopeDiff {}
+  }
 
   /**
    * A record that differs between the two members.
@@ -52,5 +60,10 @@ public record TableDiff(
    * @param second the second member's version; null if absent
    */
   public record RecordDiff(
-      Scope scope, @Nullable SessionRecord first, @Nullable SessionRecord second) {}
+      Scope scope, @Nullable SessionRecord first, @Nullable SessionRecord second) {
+    /**
+     * @hidden
+     */
+    public RecordDiff {}
+  }
 }

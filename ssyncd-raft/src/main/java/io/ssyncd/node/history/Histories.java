@@ -33,11 +33,6 @@ public final class Histories {
   private final Semaphore admissionPermits = new Semaphore(1 + MAX_WAITING);
   private final Semaphore scanLock = new Semaphore(1, true);
 
-  /** Creates a reader that treats every key as a separate record. */
-  public Histories(ReplicatedLog log) {
-    this(log, Aliases.NONE);
-  }
-
   /**
    * Creates a reader that joins the histories of equivalent keys, such as session keys that name
    * the same Pound service by position and by stable ID.

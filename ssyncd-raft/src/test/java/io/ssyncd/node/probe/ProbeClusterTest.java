@@ -282,7 +282,8 @@ class ProbeClusterTest {
             "/",
             List.of(),
             Probe.TIMEOUT,
-            /* standbys= */ false);
+            /* standbys= */ false,
+            Probe.ProxyProtocol.NONE);
     cluster.probes = name -> new Probes(List.of(probe), addresses);
     proxies.get("b").response = status(503);
     start();

@@ -37,7 +37,8 @@ public final class ProbeWireSamples {
                 "/health",
                 List.of(200, 401),
                 TIMEOUT,
-                /* standbys= */ true));
+                /* standbys= */ true,
+                Probe.ProxyProtocol.NONE));
     ProbeCodec.Request request = new ProbeCodec.Request("shop", checksum, "lb2", TIMEOUT);
     assertThat(ProbeCodec.decodeRequest(ProbeCodec.encode(request))).isEqualTo(request);
     encodings.put("probe-request", Bytes.of(ProbeCodec.encode(request)).hex());

@@ -93,7 +93,9 @@ final class RecordedKeepalived implements VipWatch.HostNetworkState, KeepalivedD
             trackFile == null,
             Optional.of(Path.of("/run/fifo")),
             List.of(names),
-            Duration.ofSeconds(5)));
+            Duration.ofSeconds(5)),
+        NodeConfig.Probes.NONE,
+        /* checksKeepalived= */ true);
   }
 
   /** Reloads keepalived; a null dump makes requests fail. */

@@ -78,23 +78,6 @@ public final class BackupListener implements AutoCloseable {
   }
 
   /**
-   * Creates a server that replicates to standby hosts running the old C++ ssyncd, for use when this
-   * host's pound.cfg is unknown.
-   *
-   * <p>The old protocol identifies a Pound service by its position in pound.cfg. Without that file,
-   * a service's stable ID cannot be translated to a position, so sessions that use stable IDs are
-   * not sent.
-   */
-  public BackupListener(
-      BackupListenerConfig config,
-      TableView table,
-      Changes changes,
-      Stamps stamps,
-      BooleanSupplier isLeader) {
-    this(config, table, changes, stamps, HostRecords.NONE, isLeader);
-  }
-
-  /**
    * Creates a server for legacy backups (standbys that run the C++ ssyncd). Its port is open only
    * while this member is the leader.
    *

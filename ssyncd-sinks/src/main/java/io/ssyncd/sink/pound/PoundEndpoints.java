@@ -38,25 +38,7 @@ public final class PoundEndpoints implements EndpointFactory {
   /** Creates a factory whose farms verify writes with a session dump only, without poundctl. */
   public PoundEndpoints(
       Function<String, PoundLinkConfig> links, Map<String, Path> configurations, String pattern) {
-    this(links, configurations, pattern, Map.of());
-  }
-
-  /**
-   * Creates a factory.
-   *
-   * @param links returns the connection settings for a farm name, such as {@link
-   *     PoundLinkConfig#of}
-   * @param configurations the explicitly configured pound.cfg paths, by farm
-   * @param pattern the pound.cfg path for other farms, with {@code %s} for the farm's name; empty
-   *     for none
-   * @param tools the poundctl settings of the farms whose writes poundctl should also verify
-   */
-  public PoundEndpoints(
-      Function<String, PoundLinkConfig> links,
-      Map<String, Path> configurations,
-      String pattern,
-      Map<String, PoundctlTool> tools) {
-    this(links, configurations, pattern, tools, Optional.empty());
+    this(links, configurations, pattern, Map.of(), Optional.empty());
   }
 
   /**

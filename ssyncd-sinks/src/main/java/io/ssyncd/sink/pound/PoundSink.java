@@ -112,16 +112,6 @@ public final class PoundSink implements SessionSink {
   private record MissingSessionsWarning(Warning warning, long raisedAtNanos) {}
 
   /**
-   * Creates a writer of replicated sessions that uses the given connection to Pound.
-   *
-   * @param tool the poundctl settings; if present, writes are verified with poundctl as well as
-   *     with a dump of Pound's sessions
-   */
-  public PoundSink(PoundLink link, Optional<PoundctlTool> tool) {
-    this(link, tool, Optional.empty(), Optional.empty());
-  }
-
-  /**
    * @param tool the poundctl settings; if present, writes are verified with poundctl as well as
    *     with a dump of Pound's sessions
    * @param maintenance tracks the services and backends that are disabled in the leader's Pound

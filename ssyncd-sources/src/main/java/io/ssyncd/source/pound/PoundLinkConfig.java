@@ -192,11 +192,6 @@ public record PoundLinkConfig(
     return copyWithChange(draft -> draft.thinning = value);
   }
 
-  /** Returns a copy with the given settings for removing expired sessions. */
-  public PoundLinkConfig withExpiry(Expiry value) {
-    return copyWithChange(draft -> draft.expiry = value);
-  }
-
   /**
    * Returns a copy with the given policy for sessions that Pound already has when this member
    * becomes leader.

@@ -109,11 +109,6 @@ public final class RecentTableParser {
     length = 0;
   }
 
-  /** Returns the number of rows seen so far, including malformed ones. */
-  public long lines() {
-    return line - 1;
-  }
-
   private void parseLineAndEmitRow(byte[] bytes, int from, int to) {
     if (skipping) {
       skipping = false;

@@ -40,11 +40,6 @@ public final class RowView {
     return count;
   }
 
-  /** Returns the oldest timestamp in jiffies. */
-  public long oldest() {
-    return stamps[0];
-  }
-
   /** Returns the newest timestamp in jiffies. */
   public long lastSeen() {
     return stamps[count - 1];

@@ -2,6 +2,7 @@ package io.ssyncd.source.program;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.process.ProcessTracker;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -17,10 +18,12 @@ class ProcessTreeKillTest {
   @Tag("xt-recent")
   void killsOrphanedProcessDuringItsExecCall() throws Exception {
     for (int round = 0; round < 100; round++) {
-      Kin kin = new Kin();
-      Process shell = kin.mark(new ProcessBuilder("sh", "-c", "sleep 1000 & exit 3")).start();
+      ProcessTracker tracker = new ProcessTracker();
+      ProcessBuilder builder = new ProcessBuilder("sh", "-c", "sleep 1000 & exit 3");
+      tracker.prepareChildEnvironment(builder.environment());
+      Process shell = builder.start();
       shell.waitFor();
-      assertThat(kin.killRest()).isTrue();
+      assertThat(tracker.tryKillAllOrphans()).isTrue();
       assertThat(shell.getInputStream().readAllBytes()).isEmpty();
     }
   }
@@ -29,7 +32,7 @@ class ProcessTreeKillTest {
   void doesNotKillAnUnrelatedProcessWithAnEmptyEnvironment() throws Exception {
     Process unrelated = new ProcessBuilder("env", "-i", "sleep", "1000").start();
     try {
-      assertThat(new Kin().killRest()).isTrue();
+      assertThat(new ProcessTracker().tryKillAllOrphans()).isTrue();
       assertThat(unrelated.isAlive()).isTrue();
     } finally {
       unrelated.destroyForcibly();

@@ -41,7 +41,7 @@ public final class EarlierReleases {
 
   /**
    * Returns the releases since 1.3.0, which added ACLs, the stick entries' clock, the vote on
-   * cleared entries and {@code overrides wait}. Their baselines have no Java signatures.
+   * cleared entries and {@code overrides wait}.
    */
   public static List<String> releasesSince130() {
     return List.of("1.3.0");

@@ -423,6 +423,7 @@ class ReleasedSettingsTest {
                 "/health",
                 List.of(200, 401),
                 Duration.ofSeconds(3),
-                /* standbys= */ false));
+                /* standbys= */ false,
+                NodeConfig.Probe.ProxyProtocol.NONE));
   }
 }

@@ -15,7 +15,6 @@ import io.atomix.protocols.raft.storage.log.RaftLogReader;
 import io.atomix.protocols.raft.storage.log.RaftLogWriter;
 import io.atomix.protocols.raft.storage.snapshot.SnapshotStore;
 import io.atomix.protocols.raft.storage.system.MetaStore;
-import io.atomix.protocols.raft.utils.LoadMonitor;
 import io.atomix.utils.concurrent.SingleThreadContext;
 import io.atomix.utils.concurrent.ThreadContextFactory;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
@@ -260,12 +259,6 @@ public final class ServerContext extends RaftContext {
   @Override
   public RaftServiceManager getServiceManager() {
     return applier;
-  }
-
-  /** Declared here because the signatures of earlier releases include it. */
-  @Override
-  public LoadMonitor getLoadMonitor() {
-    return super.getLoadMonitor();
   }
 
   @Override

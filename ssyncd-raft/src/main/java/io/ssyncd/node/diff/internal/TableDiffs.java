@@ -35,30 +35,7 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
   private final DiffRequestHandler requestHandler;
   private final ExecutorService thread;
 
-  /**
-   * Creates an instance that receives no remote requests until {@link #begin} is called.
-   *
-   * @param self this member's name
-   */
-  public TableDiffs(ReplicatedLog raft, SessionTable table, String self) {
-    this(raft, table, self, raft::propose);
-  }
-
-  /**
-   * Creates an instance that proposes log entries through the given function. Each comparison
-   * proposes one entry, which fixes the log index at which the members are compared.
-   *
-   * @param propose submits an entry to the Raft log
-   */
-  public TableDiffs(
-      ReplicatedLog raft,
-      SessionTable table,
-      String self,
-      Function<byte[], ? extends CompletableFuture<?>> propose) {
-    this(MemberRuntime.system(), raft, table, self, propose);
-  }
-
-  /** Creates the service on a member's own runtime, whose type is not part of the public API. */
+  /** Each comparison passes one entry to {@code propose}, which fixes the compared log index. */
   public TableDiffs(
       MemberRuntime runtime,
       ReplicatedLog raft,
@@ -71,14 +48,6 @@ public final class TableDiffs implements ReplicatedLog.Questions, AutoCloseable 
     this.propose = propose;
     this.requestHandler = new DiffRequestHandler(runtime, table);
     this.thread = runtime.newPool("ssyncd-diff-" + self, 1, MAX_WAITING);
-  }
-
-  /**
-   * Starts responding to other members' comparison requests. This registers the object with the
-   * Raft log, which has only one request handler.
-   */
-  public void begin() {
-    raft.answer(this);
   }
 
   /**
