@@ -488,33 +488,19 @@
             <detectOfflineLinks>false</detectOfflineLinks>
             <notimestamp>true</notimestamp>
             <legacyMode>true</legacyMode>
-            <!-- Only the API that docs/library.md and docs/internals/new-kind.md promise. -->
+            <!-- The packages of the API that docs/library.md lists. -->
             <sourceFileIncludes>
               <include>io/ssyncd/embed/*.java</include>
               <include>io/ssyncd/node/*.java</include>
               <include>io/ssyncd/node/diff/*.java</include>
-              <include>io/ssyncd/node/history/*.java</include>
               <include>io/ssyncd/session/*.java</include>
               <include>io/ssyncd/table/*.java</include>
               <include>io/ssyncd/log/*.java</include>
               <include>io/ssyncd/log/tls/*.java</include>
               <include>io/ssyncd/log/atomix/*.java</include>
               <include>io/ssyncd/source/*.java</include>
-              <include>io/ssyncd/source/nft/*.java</include>
-              <include>io/ssyncd/source/pair/*.java</include>
-              <include>io/ssyncd/source/polled/*.java</include>
-              <include>io/ssyncd/source/pound/*.java</include>
-              <include>io/ssyncd/source/program/*.java</include>
-              <include>io/ssyncd/source/recent/*.java</include>
-              <include>io/ssyncd/sink/*.java</include>
-              <include>io/ssyncd/sink/nft/*.java</include>
-              <include>io/ssyncd/sink/pair/*.java</include>
-              <include>io/ssyncd/sink/pound/*.java</include>
-              <include>io/ssyncd/sink/recent/*.java</include>
-              <include>io/ssyncd/daemon/Main.java</include>
-              <include>io/ssyncd/daemon/Services.java</include>
-              <include>io/ssyncd/daemon/settings/RecordKinds.java</include>
-              <include>io/ssyncd/daemon/settings/Settings.java</include>
+              <include>io/ssyncd/daemon/*.java</include>
+              <include>io/ssyncd/daemon/settings/*.java</include>
             </sourceFileIncludes>
             <!-- The listed files refer to internal classes. -->
             <additionalOptions>-sourcepath '${project.build.sourceDirectory}'</additionalOptions>

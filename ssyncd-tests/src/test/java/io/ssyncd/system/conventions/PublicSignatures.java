@@ -2,6 +2,7 @@ package io.ssyncd.system.conventions;
 
 import static java.util.stream.Collectors.joining;
 
+import java.lang.reflect.AnnotatedElement;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Executable;
 import java.lang.reflect.Field;
@@ -15,6 +16,7 @@ import java.util.LinkedHashSet;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /**
@@ -30,22 +32,26 @@ final class PublicSignatures {
 
   private static final String OURS = "io.ssyncd.";
   private static final Set<String> OBJECT_METHODS = Set.of("equals", "hashCode", "toString");
+  private static final Set<String> ENUM_METHODS = Set.of("values", "valueOf");
 
   private final Class<?> type;
+  private final Predicate<AnnotatedElement> hidden;
   private final boolean open;
   private final SortedSet<String> lines = new TreeSet<>();
 
-  private PublicSignatures(Class<?> type) {
+  private PublicSignatures(Class<?> type, Predicate<AnnotatedElement> hidden) {
     this.type = type;
-    this.open = isExtensible(type);
+    this.hidden = hidden;
+    // A program cannot implement a type without knowing all of its abstract methods.
+    this.open = isExtensible(type) && abstractMethods().noneMatch(hidden);
   }
 
   /**
    * Returns the signature lines of a type, or an empty set if external code cannot access the type.
    */
-  static SortedSet<String> of(Class<?> type) {
-    PublicSignatures signatures = new PublicSignatures(type);
-    if (isAccessible(type)) {
+  static SortedSet<String> of(Class<?> type, Predicate<AnnotatedElement> hidden) {
+    PublicSignatures signatures = new PublicSignatures(type, hidden);
+    if (isAccessible(type) && !hidden.test(type)) {
       signatures.describe();
     }
     return signatures.lines;
@@ -73,13 +79,40 @@ final class PublicSignatures {
     return breaks;
   }
 
+  /** Writes each type's name once, followed by its indented signatures. */
+  static String group(SortedSet<String> lines) {
+    StringBuilder text = new StringBuilder();
+    String previous = "";
+    for (String line : lines) {
+      String[] parts = line.split(": ", 2);
+      if (!parts[0].equals(previous)) {
+        text.append(parts[0]).append('\n');
+      }
+      text.append("  ").append(parts[1]).append('\n');
+      previous = parts[0];
+    }
+    return text.toString();
+  }
+
+  /** Reverses {@link #group}. */
+  static SortedSet<String> ungroup(String text) {
+    SortedSet<String> lines = new TreeSet<>();
+    String type = "";
+    for (String line : text.lines().toList()) {
+      if (line.startsWith(" ")) {
+        lines.add(type + ": " + line.substring(2));
+      } else {
+        type = line;
+      }
+    }
+    return lines;
+  }
+
   private void describe() {
     add(": " + kind() + formatTypeParameters(type.getTypeParameters()));
     if (open) {
       add(": open to subtypes");
-      Stream.of(type.getMethods())
-          .filter(method -> Modifier.isAbstract(method.getModifiers()))
-          .forEach(method -> add(TO_IMPLEMENT + formatSignature(method)));
+      abstractMethods().forEach(method -> add(TO_IMPLEMENT + formatSignature(method)));
     }
     if (type.isSealed() && !type.isEnum()) {
       Stream.of(type.getPermittedSubclasses())
@@ -97,8 +130,14 @@ final class PublicSignatures {
       accessibleMembers(from.getDeclaredMethods())
           .filter(method -> from == type || !isStaticInterfaceMethod(method))
           .filter(method -> !OBJECT_METHODS.contains(method.getName()))
+          .filter(method -> !from.isEnum() || !ENUM_METHODS.contains(method.getName()))
           .forEach(method -> add(": " + formatSignature(method)));
     }
+  }
+
+  private Stream<Method> abstractMethods() {
+    return Stream.of(type.getMethods())
+        .filter(method -> Modifier.isAbstract(method.getModifiers()));
   }
 
   private void add(String line) {
@@ -141,9 +180,9 @@ final class PublicSignatures {
     return method.getDeclaringClass().isInterface() && Modifier.isStatic(method.getModifiers());
   }
 
-  private <M extends Member> Stream<M> accessibleMembers(M[] members) {
+  private <M extends Member & AnnotatedElement> Stream<M> accessibleMembers(M[] members) {
     return Arrays.stream(members)
-        .filter(member -> !member.isSynthetic())
+        .filter(member -> !member.isSynthetic() && !hidden.test(member))
         .filter(member -> isUsable(member.getModifiers(), open));
   }
 

@@ -49,7 +49,7 @@ public class PublicSignaturesTest {
 
   private static SortedSet<String> of(Class<?> type) {
     SortedSet<String> lines = new TreeSet<>();
-    PublicSignatures.of(type)
+    PublicSignatures.of(type, member -> false)
         .forEach(line -> lines.add(line.replace(PublicSignaturesTest.class.getName() + "$", "")));
     return lines;
   }
