@@ -16,12 +16,16 @@ import org.jspecify.annotations.Nullable;
 public interface HostRecords {
   /**
    * An instance that knows no local form of any record, so every lookup returns an empty result.
+   *
+   * @hidden
    */
   HostRecords NONE = new HostRecords() {};
 
   /**
    * Translates a replicated key into the key that the proxy or kernel uses on this host ("here").
    * Returns empty if there is no local equivalent.
+   *
+   * @hidden
    */
   default Optional<SessionKey> here(SessionKey replicated) {
     return Optional.empty();
@@ -30,6 +34,8 @@ public interface HostRecords {
   /**
    * Translates a replicated record into the form that the proxy or kernel uses on this host
    * ("here"). Returns empty if there is no local equivalent.
+   *
+   * @hidden
    */
   default Optional<SessionRecord> here(SessionRecord replicated) {
     return Optional.empty();
@@ -43,6 +49,8 @@ public interface HostRecords {
    * <p>For example, Pound identifies a service by its position in the configuration file. This
    * method replaces the position with a label, which does not depend on the order of the services.
    * It does so only if all members support labels.
+   *
+   * @hidden
    */
   default Optional<SessionKey> kept(SessionKey local) {
     return Optional.empty();
@@ -52,6 +60,8 @@ public interface HostRecords {
    * Translates a record from the local proxy or kernel into the form that is kept in the replicated
    * state. Returns empty if this host knows no translation for the record, or the record needs
    * none.
+   *
+   * @hidden
    */
   default Optional<SessionRecord> kept(SessionRecord local) {
     return Optional.empty();
@@ -61,6 +71,8 @@ public interface HostRecords {
    * Describes the group under which a record is displayed, such as the Pound service that holds the
    * session on this host. Returns {@link Fields#NONE} if the record has no equivalent on this host,
    * or if records of its kind are not grouped.
+   *
+   * @hidden
    */
   default Fields part(SessionKey replicated) {
     return Fields.NONE;
@@ -69,6 +81,8 @@ public interface HostRecords {
   /**
    * Returns display fields for the backend to which this host routes the record's client, or {@link
    * Fields#NONE} if there is none.
+   *
+   * @hidden
    */
   default Fields target(SessionRecord replicated) {
     return Fields.NONE;
@@ -82,6 +96,7 @@ public interface HostRecords {
    * @param key the session's key in either format
    * @param table the replicated state to search
    * @return the session that is stored under the other key, or null if there is none
+   * @hidden
    */
   default @Nullable SessionRecord other(SessionKey key, TableView table) {
     SessionKey local = here(key).orElse(key);

@@ -59,96 +59,10 @@ public record NodeStatus(
     List<Warning> warnings,
     List<String> awaited,
     List<ProbeStatus> probes) {
-
-  /** Creates a status without probes. */
-  public NodeStatus(
-      String node,
-      String role,
-      NodeState state,
-      Instant stateSince,
-      @Nullable String leader,
-      long term,
-      long epoch,
-      boolean quorum,
-      boolean inSync,
-      long commitIndex,
-      long appliedIndex,
-      String digest,
-      DigestReport compared,
-      List<MemberStatus> members,
-      AddressStatus address,
-      SortedMap<Scope, Integer> sessions,
-      List<FeedStatus> feeds,
-      List<QueueStatus> queues,
-      List<Warning> warnings,
-      List<String> awaited) {
-    this(
-        node,
-        role,
-        state,
-        stateSince,
-        leader,
-        term,
-        epoch,
-        quorum,
-        inSync,
-        commitIndex,
-        appliedIndex,
-        digest,
-        compared,
-        members,
-        address,
-        sessions,
-        feeds,
-        queues,
-        warnings,
-        awaited,
-        List.of());
-  }
-
-  /** Creates a status in which no member blocks a cluster upgrade: {@link #awaited} is empty. */
-  public NodeStatus(
-      String node,
-      String role,
-      NodeState state,
-      Instant stateSince,
-      @Nullable String leader,
-      long term,
-      long epoch,
-      boolean quorum,
-      boolean inSync,
-      long commitIndex,
-      long appliedIndex,
-      String digest,
-      DigestReport compared,
-      List<MemberStatus> members,
-      AddressStatus address,
-      SortedMap<Scope, Integer> sessions,
-      List<FeedStatus> feeds,
-      List<QueueStatus> queues,
-      List<Warning> warnings) {
-    this(
-        node,
-        role,
-        state,
-        stateSince,
-        leader,
-        term,
-        epoch,
-        quorum,
-        inSync,
-        commitIndex,
-        appliedIndex,
-        digest,
-        compared,
-        members,
-        address,
-        sessions,
-        feeds,
-        queues,
-        warnings,
-        List.of());
-  }
+  /**
+   * @hidden
+   */
+  public NodeStatus {}
 
   /**
    * The state of a balancer in active-active mode.
@@ -157,7 +71,12 @@ public record NodeStatus(
    * @param lagMs the delay with which its changes are committed or it applies the others',
    *     whichever is longer
    */
-  public record BalancerStatus(@Nullable String withdrawalReason, long lagMs) {}
+  public record BalancerStatus(@Nullable String withdrawalReason, long lagMs) {
+    /**
+     * @hidden
+     */
+    public BalancerStatus {}
+  }
 
   /**
    * The local member's view of one cluster member.
@@ -195,69 +114,10 @@ public record NodeStatus(
       @Nullable MemberReadiness readiness,
       @Nullable Instant lastServed,
       @Nullable BalancerStatus balancer) {
-
-    /** Creates the status of a member that is not known to have served. */
-    public MemberStatus(
-        String name,
-        String address,
-        boolean witness,
-        boolean voter,
-        @Nullable String role,
-        boolean reachable,
-        @Nullable Long appliedIndex,
-        @Nullable Long lagEntries,
-        @Nullable Long lagMs,
-        @Nullable Double clockOffsetMs,
-        @Nullable Double clockErrorMs,
-        @Nullable NodeState state,
-        @Nullable MemberReadiness readiness) {
-      this(
-          name,
-          address,
-          witness,
-          voter,
-          role,
-          reachable,
-          appliedIndex,
-          lagEntries,
-          lagMs,
-          clockOffsetMs,
-          clockErrorMs,
-          state,
-          readiness,
-          null,
-          null);
-    }
-
-    /** Creates the status of a member whose readiness is unknown. */
-    public MemberStatus(
-        String name,
-        String address,
-        boolean witness,
-        boolean voter,
-        @Nullable String role,
-        boolean reachable,
-        @Nullable Long appliedIndex,
-        @Nullable Long lagEntries,
-        @Nullable Long lagMs,
-        @Nullable Double clockOffsetMs,
-        @Nullable Double clockErrorMs,
-        @Nullable NodeState state) {
-      this(
-          name,
-          address,
-          witness,
-          voter,
-          role,
-          reachable,
-          appliedIndex,
-          lagEntries,
-          lagMs,
-          clockOffsetMs,
-          clockErrorMs,
-          state,
-          null);
-    }
+    /**
+     * @hidden
+     */
+    public MemberStatus {}
   }
 
   /**
@@ -272,6 +132,10 @@ public record NodeStatus(
       State state,
       String detail,
       @Nullable Instant certificateExpiry) {
+    /**
+     * @hidden
+     */
+    public ProbeStatus {}
 
     /** The ordinals are sent to other members, so later releases add constants at the end. */
     public enum State {
@@ -316,18 +180,10 @@ public record NodeStatus(
       long malformed,
       @Nullable String rule,
       @Nullable String ruleWhy) {
-
-    /** Creates a status that names no leadership rule. */
-    public AddressStatus(
-        @Nullable Integer track,
-        @Nullable String trackWhy,
-        String vip,
-        SortedMap<String, String> instances,
-        long moves,
-        long lines,
-        long malformed) {
-      this(track, trackWhy, vip, instances, moves, lines, malformed, null, null);
-    }
+    /**
+     * @hidden
+     */
+    public AddressStatus {}
   }
 
   /**
@@ -356,6 +212,9 @@ public record NodeStatus(
       long notAdopted,
       List<Figure> figures,
       SinkStatus sink) {
+    /**
+     * @hidden
+     */
     public FeedStatus {
       figures = List.copyOf(figures);
     }
@@ -363,6 +222,8 @@ public record NodeStatus(
     /**
      * Returns the status of a configured farm, or group of tables or maps, whose replication an
      * operator has stopped.
+     *
+     * @hidden
      */
     public static FeedStatus ofStoppedReplication(Feed feed, SinkStatus sink) {
       return new FeedStatus(
@@ -398,6 +259,9 @@ public record NodeStatus(
       @Nullable String lastError,
       long writes,
       long failures) {
+    /**
+     * @hidden
+     */
     public SinkStatus {
       lastReports = List.copyOf(lastReports);
     }
@@ -422,6 +286,7 @@ public record NodeStatus(
    *     and for a member that has not responded since the local member started
    * @param version the release that the member last reported; null if it has reported none
    * @param uptime the time since the member started, by its wall clock; null if it is unreachable
+   * @hidden
    */
   public record MemberDetails(
       String name,

@@ -198,7 +198,7 @@ class ClusterReadinessTest {
     proxy.readiness = NO_RULES;
     proxy.unreachable = true;
     cluster.farmEndpoint("a").putRecord(session("second", 1));
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> cluster.hasWarning("b", "sink-failed"));
     Readiness stillDead = Readiness.unavailable("it is still dead");
     proxy.readiness = stillDead;
     awaitReadinessOnAllMembers("b", FARM, stillDead::equals);

@@ -133,8 +133,8 @@ class DeadPoundTest {
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("b").equals("100"));
     // The track value must not be -254, which would keep keepalived in FAULT and hide its recovery.
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-50"));
-    assertThat(cluster.hasWarning("a", WarningCode.VIP_REFUSED)).isTrue();
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+    assertThat(cluster.hasWarning("a", "vip-refused")).isTrue();
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("b", "vip-refused"));
     // keepalived on b does not take the VIP either. Neither member is better, so leadership stays
     // with b.
     await().during(Duration.ofMillis(500)).until(() -> "b".equals(cluster.log.leader()));
@@ -142,7 +142,7 @@ class DeadPoundTest {
 
     sendKeepalivedState("a", "BACKUP", 53);
     await().atMost(AWAIT_TIMEOUT).until(() -> cluster.readTrackValue("a").equals("-254"));
-    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+    await().atMost(AWAIT_TIMEOUT).until(() -> !cluster.hasWarning("b", "vip-refused"));
   }
 
   /**

@@ -79,7 +79,7 @@ class FollowVipTest {
     startWithNotifyFifos();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
-    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    await().atMost(AWAIT_TIMEOUT).until(() -> cluster.hasWarning("a", "vip-elsewhere"));
     sendKeepalivedState("b", "MASTER");
     cluster.awaitState("b", NodeState.INGESTING);
     cluster.farmEndpoint("b").putRecord(session("k", 1));
@@ -142,7 +142,7 @@ class FollowVipTest {
       cluster.addresses.get("a").add(VIP);
       time.awaitThat(() -> vipLocation("a").equals("here"));
     }
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_FLAPS));
+    time.awaitThat(() -> cluster.hasWarning("a", "vip-flaps"));
     assertThat(cluster.log.leader()).isEqualTo("b");
     assertThat(cluster.log.transfers()).containsOnly("b");
   }
@@ -156,8 +156,8 @@ class FollowVipTest {
     cluster.usesNotifyFifo = true;
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_UNKNOWN));
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.NOTIFY_FIFO));
+    time.awaitThat(() -> cluster.hasWarning("a", "vip-unknown"));
+    time.awaitThat(() -> cluster.hasWarning("a", "notify-fifo"));
     assertThat(vipLocation("a")).isEqualTo("unknown");
     assertThat(cluster.log.transfers()).isEmpty();
   }
@@ -201,7 +201,7 @@ class FollowVipTest {
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(VIP);
     cluster.awaitState("b", NodeState.INGESTING);
-    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.VIP_REFUSED));
+    time.awaitThat(() -> !cluster.hasWarning("b", "vip-refused"));
   }
 
   /** Returns the switch that keeps b's keepalived running. */

@@ -185,7 +185,7 @@ class IngestTest {
     time.awaitThat(
         () -> session("k0", 2).equals(cluster.node("b").table().get(session("k0", 0).key())));
     cluster.awaitSessionCountOnAll(3);
-    assertThat(cluster.hasWarning("a", WarningCode.TABLE_FULL)).isTrue();
+    assertThat(cluster.hasWarning("a", "table-full")).isTrue();
     // Once the record count falls below the limit, the leader requests a resync to recover the
     // dropped records.
     pound.deleteRecord(session("k1", 0).key());

@@ -72,7 +72,7 @@ class LeaderWriteRequestTest {
 
     time.awaitThat(() -> sinkStatus().failures() == 1);
     assertThat(sinkStatus().state()).isEqualTo("VERIFIED");
-    assertThat(cluster.hasWarning("a", WarningCode.SINK_FAILED)).isFalse();
+    assertThat(cluster.hasWarning("a", "sink-failed")).isFalse();
   }
 
   private NodeStatus.SinkStatus sinkStatus() {

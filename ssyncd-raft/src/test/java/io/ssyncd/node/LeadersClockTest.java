@@ -52,7 +52,7 @@ class LeadersClockTest {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     awaitClockOffsetApplied("a", AHEAD_MS, SEEN_MS, List.of("b", "c"));
-    assertThat(cluster.hasWarning("b", WarningCode.CLOCK_OFFSET)).isTrue();
+    assertThat(cluster.hasWarning("b", "clock-offset")).isTrue();
   }
 
   /**

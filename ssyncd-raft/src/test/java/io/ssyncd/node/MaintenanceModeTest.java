@@ -24,7 +24,7 @@ class MaintenanceModeTest extends PromotionFixture {
 
   private boolean hasMaintenanceWarning(String name, String text) {
     return cluster.node(name).status().warnings().stream()
-        .filter(warning -> warning.code().equals(WarningCode.OUT_OF_SERVICE.word()))
+        .filter(warning -> warning.code().equals("out-of-service"))
         .anyMatch(warning -> warning.text().contains(text));
   }
 

@@ -51,7 +51,7 @@ class MissingSessionEventsTest {
     cluster.awaitState("a", NodeState.FOLLOWER);
     cluster.farmEndpoint(successor).putRecord(session("l", 1));
     cluster.awaitSessionCountOnAll(2);
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> !cluster.hasWarning("a", "deaf-leads"));
     assertThat(cluster.log.transfers()).containsExactly(successor);
   }
 
@@ -75,7 +75,7 @@ class MissingSessionEventsTest {
     cluster.electAndAwaitIngest("a");
     awaitPublishedImpact("b", Readiness.Impact.NOT_REPLICATED);
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> cluster.hasWarning("a", "deaf-leads"));
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     cluster.awaitSessionCountOnAll(1);
     time.runFor(SETTLE_TIME);
@@ -93,7 +93,7 @@ class MissingSessionEventsTest {
     cluster.log.refuseTransfers(true);
     cluster.farmEndpoint("a").sendsNoEvents = true;
     time.awaitThat(() -> cluster.log.transfers().size() >= 2);
-    assertThat(cluster.hasWarning("a", WarningCode.DEAF_LEADS)).isTrue();
+    assertThat(cluster.hasWarning("a", "deaf-leads")).isTrue();
     cluster.log.refuseTransfers(false);
     time.awaitThat(() -> !"a".equals(cluster.log.leader()));
   }
@@ -112,7 +112,7 @@ class MissingSessionEventsTest {
           farm -> farm != null && farm.isProblem() && farm.state() == Readiness.State.NOT_READY);
     }
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> cluster.hasWarning("a", "deaf-leads"));
     time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.endpoint("a", F2).unreachable = true;
@@ -139,7 +139,7 @@ class MissingSessionEventsTest {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");
     cluster.farmEndpoint("a").sendsNoEvents = true;
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.DEAF_LEADS));
+    time.awaitThat(() -> cluster.hasWarning("a", "deaf-leads"));
     time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.addresses.get("b").add(vip);
@@ -157,7 +157,7 @@ class MissingSessionEventsTest {
     cluster.farmEndpoint("a").sendsNoEvents = true;
     cluster.awaitState("b", NodeState.VERIFIED);
     time.awaitThat(() -> cluster.readTrackValue("b").equals("100"));
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.VIP_ELSEWHERE));
+    time.awaitThat(() -> cluster.hasWarning("b", "vip-elsewhere"));
     assertThat(cluster.log.transfers()).containsExactly("b");
     cluster.farmEndpoint("a").sendsNoEvents = false;
     cluster.awaitState("a", NodeState.INGESTING);

@@ -175,7 +175,7 @@ class NewClusterLeaderTest {
 
     cluster.log.isolate("a");
     time.awaitThat(() -> cluster.node("a").status().address().trackWhy().contains("no quorum"));
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", "served-alone"));
     cluster.farmEndpoint("a").putRecord(session("alone", 1));
     cluster.addresses.get("b").add(vip);
     cluster.awaitState("b", NodeState.INGESTING);

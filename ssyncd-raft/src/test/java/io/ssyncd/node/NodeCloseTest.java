@@ -185,6 +185,6 @@ class NodeCloseTest {
     assertThat(time.await(cluster.node("a").halted())).isEqualTo("the disk is full");
     cluster.awaitState("a", NodeState.FOLLOWER);
     assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
-    assertThat(cluster.hasWarning("a", WarningCode.HALTED)).isTrue();
+    assertThat(cluster.hasWarning("a", "halted")).isTrue();
   }
 }

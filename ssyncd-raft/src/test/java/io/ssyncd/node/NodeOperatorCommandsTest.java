@@ -314,12 +314,12 @@ class NodeOperatorCommandsTest {
       host.prepare(F2).unreachable = true;
     }
     time.await(cluster.node("a").execute(new Operation.StartFeed(F2)));
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> cluster.hasWarning("a", "sink-failed"));
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.INGESTING);
     time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
     time.await(cluster.node("a").execute(new Operation.StopFeed(F2)));
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> !cluster.hasWarning("a", "sink-failed"));
   }
 
   @Test
@@ -327,7 +327,7 @@ class NodeOperatorCommandsTest {
     cluster.hosts.get("a").refused = F2;
     startLeaderWithTwoSessions();
     time.await(cluster.node("a").execute(new Operation.StartFeed(F2)));
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.FEED_REFUSED));
+    time.awaitThat(() -> cluster.hasWarning("a", "feed-refused"));
     // Farm f1 is ingested either by member a or by a healthier member that has taken over.
     time.awaitThat(
         () -> cluster.hosts.keySet().stream().anyMatch(n -> cluster.farmEndpoint(n).ingesting()));
@@ -415,15 +415,15 @@ class NodeOperatorCommandsTest {
         .isThrownBy(() -> clear("b"))
         .withMessageContaining("not in reach");
     cluster.awaitSessionCountOnAll(0);
-    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
+    assertThat(cluster.hasWarning("b", "clear-failed")).isTrue();
 
     // A successful clear of the xt_recent tables must not remove the warning about the Pound farm.
     time.await(cluster.node("b").clear(Kind.RECENT, null));
-    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isTrue();
+    assertThat(cluster.hasWarning("b", "clear-failed")).isTrue();
 
     cluster.farmEndpoint("b").unreachable = false;
     clear("b");
-    assertThat(cluster.hasWarning("b", WarningCode.CLEAR_FAILED)).isFalse();
+    assertThat(cluster.hasWarning("b", "clear-failed")).isFalse();
   }
 
   @Test

@@ -108,11 +108,11 @@ class NodeReconfigurationTest extends PromotionFixture {
     cluster.limits = new NodeConfig.Limits(1, 1);
     startWithSessionsOnLeaderA(1);
     cluster.farmEndpoint("a").putRecord(session("refused", 5_000));
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.TABLE_FULL));
+    time.awaitThat(() -> cluster.hasWarning("a", "table-full"));
 
     cluster.limits = new NodeConfig.Limits(10, 10);
     reloadConfig("a", false);
     cluster.awaitSessionCountOnAll(2);
-    assertThat(cluster.hasWarning("a", WarningCode.TABLE_FULL)).isFalse();
+    assertThat(cluster.hasWarning("a", "table-full")).isFalse();
   }
 }

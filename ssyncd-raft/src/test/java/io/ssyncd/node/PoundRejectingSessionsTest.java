@@ -72,7 +72,7 @@ class PoundRejectingSessionsTest {
     time.awaitThat(() -> cluster.node("b").status().warnings().isEmpty());
     cluster.farmEndpoint("b").unprepared = UNPREPARED_WARNING;
     assertThat(cluster.node("b").status().warnings()).contains(UNPREPARED_WARNING);
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNPREPARED));
+    time.awaitThat(() -> cluster.hasWarning("a", "member-unprepared"));
     assertThat(cluster.node("a").status().warnings())
         .filteredOn(warning -> warning.code().equals("member-unprepared"))
         .singleElement()
@@ -101,7 +101,7 @@ class PoundRejectingSessionsTest {
 
     cluster.log.crash("a");
     cluster.log.elect("b");
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    time.awaitThat(() -> cluster.hasWarning("b", "sink-partial"));
     time.awaitThat(() -> trackValueReason("b").matches(".*another member.*http f1: .*"));
     assertThat(cluster.readTrackValue("b")).isEqualTo("-254");
 

@@ -29,11 +29,11 @@ class PromotionSinksTest extends PromotionFixture {
                 && cluster.farmEndpoint("a").count("write") > 3);
     NodeStatus status = cluster.node("a").status();
     assertThat(status.state()).isEqualTo(NodeState.WRITING);
-    assertThat(cluster.hasWarning("a", WarningCode.SINK_FAILED)).isTrue();
+    assertThat(cluster.hasWarning("a", "sink-failed")).isTrue();
     assertThat(cluster.endpoint("a", F2).ingesting()).isFalse();
     setPoundUnreachableOnAllMembers(false);
     cluster.awaitState("a", NodeState.INGESTING);
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> !cluster.hasWarning("a", "sink-failed"));
     assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
   }
 
@@ -58,7 +58,7 @@ class PromotionSinksTest extends PromotionFixture {
     time.awaitThat(() -> cluster.farmEndpoint("a").ingesting());
     time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
     assertThat(cluster.endpoint("a", F2).count("start")).isEqualTo(1);
-    assertThat(cluster.hasWarning("a", WarningCode.PROMOTION_LATE)).isFalse();
+    assertThat(cluster.hasWarning("a", "promotion-late")).isFalse();
   }
 
   @Test
@@ -135,7 +135,7 @@ class PromotionSinksTest extends PromotionFixture {
     NodeStatus.FeedStatus feed = cluster.node("b").status().feeds().get(0);
     assertThat(feed.sink().state()).isEqualTo("PARTIAL");
     assertThat(feed.sink().lastReports().get(0).refused()).isEqualTo(2);
-    assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
+    assertThat(cluster.hasWarning("b", "sink-partial")).isTrue();
   }
 
   @Test
@@ -143,11 +143,11 @@ class PromotionSinksTest extends PromotionFixture {
     startWithSessionsOnLeaderA(3);
     cluster.farmEndpoint("b").refusals = 2;
     cluster.electAndAwaitIngest("b");
-    assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
+    assertThat(cluster.hasWarning("b", "sink-partial")).isTrue();
 
     time.await(cluster.node("b").execute(new Operation.Clear(Kind.HTTP, null)));
 
-    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    time.awaitThat(() -> !cluster.hasWarning("b", "sink-partial"));
     assertThat(cluster.node("b").status().feeds().get(0).sink().state()).isEqualTo("VERIFIED");
   }
 
@@ -160,15 +160,13 @@ class PromotionSinksTest extends PromotionFixture {
       cluster.endpoint(name, F2).unreachable = true;
     }
     cluster.log.elect("b");
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+    time.awaitThat(() -> cluster.hasWarning("b", "sink-failed"));
+    time.awaitThat(() -> cluster.hasWarning("b", "sink-partial"));
 
     cluster.log.elect("a");
 
     time.awaitThat(
-        () ->
-            !cluster.hasWarning("b", WarningCode.SINK_FAILED)
-                && !cluster.hasWarning("b", WarningCode.SINK_PARTIAL));
+        () -> !cluster.hasWarning("b", "sink-failed") && !cluster.hasWarning("b", "sink-partial"));
   }
 
   @Test

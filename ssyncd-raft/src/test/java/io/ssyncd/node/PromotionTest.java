@@ -156,7 +156,7 @@ class PromotionTest extends PromotionFixture {
     cluster.log.isolate("c");
     cluster.awaitState("a", NodeState.VERIFIED);
     assertThat(cluster.farmEndpoint("a").ingesting()).isFalse();
-    assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
+    assertThat(cluster.hasWarning("a", "no-quorum")).isTrue();
     time.awaitThat(() -> cluster.readTrackValue("a").equals("50"));
     cluster.farmEndpoint("a").putRecord(session("meanwhile", 5_000));
     cluster.log.heal("b");
@@ -188,7 +188,7 @@ class PromotionTest extends PromotionFixture {
     assertThat(ingesting.get(0)).isTrue();
     assertThat(ingesting.stream().skip(1)).containsOnly(false);
     assertThat(cluster.node("a").status().state()).isEqualTo(NodeState.VERIFIED);
-    assertThat(cluster.hasWarning("a", WarningCode.NO_QUORUM)).isTrue();
+    assertThat(cluster.hasWarning("a", "no-quorum")).isTrue();
   }
 
   /**

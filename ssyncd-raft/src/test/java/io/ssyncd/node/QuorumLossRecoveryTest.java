@@ -59,7 +59,7 @@ class QuorumLossRecoveryTest {
     cluster.log.isolate("b");
     cluster.log.isolate("c");
     awaitTrack("a", "50");
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", "served-alone"));
     cluster.farmEndpoint("a").putRecord(session("alone", 2));
     cluster.farmEndpoint("a").putRecord(session("before", 3));
     cluster.log.elect("b");
@@ -79,7 +79,7 @@ class QuorumLossRecoveryTest {
         () ->
             cluster.node("c").table().get(session("before", 0).key()).equals(session("before", 3)));
     awaitTrack("a", "100");
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> !cluster.hasWarning("a", "served-alone"));
   }
 
   @Test
@@ -89,14 +89,14 @@ class QuorumLossRecoveryTest {
     cluster.electAndAwaitIngest("a");
     cluster.log.isolate("b");
     cluster.log.isolate("c");
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", "served-alone"));
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(vip);
     cluster.log.heal("c");
     cluster.log.heal("b");
     cluster.log.elect("b");
     cluster.awaitState("b", NodeState.INGESTING);
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> !cluster.hasWarning("a", "served-alone"));
     time.runFor(SETTLE_TIME);
     assertThat(cluster.log.transfers()).isEmpty();
   }
@@ -147,7 +147,7 @@ class QuorumLossRecoveryTest {
     cluster.electAndAwaitIngest("a");
     cluster.log.isolate("b");
     cluster.log.isolate("c");
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", "served-alone"));
     cluster.farmEndpoint("a").putRecord(session("alone", 2));
     // Drop the proposals that member a makes when the quorum returns.
     cluster.log.loseProposals("a", 100);
@@ -158,7 +158,7 @@ class QuorumLossRecoveryTest {
     time.awaitThat(() -> cluster.log.transfers().contains("a"));
     cluster.log.loseProposals("a", 0);
     cluster.awaitSessionCountOnAll(1);
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> !cluster.hasWarning("a", "served-alone"));
   }
 
   /**
@@ -222,7 +222,7 @@ class QuorumLossRecoveryTest {
     time.awaitThat(cluster.node("a")::hasCaughtUpWithLogSinceStartup);
     cluster.log.isolate("b");
     cluster.log.isolate("c");
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.SERVED_ALONE));
+    time.awaitThat(() -> cluster.hasWarning("a", "served-alone"));
     cluster.farmEndpoint("a").restart();
     time.awaitThat(() -> cluster.farmEndpoint("a").localRecords.size() == 1);
     assertThat(cluster.node("a").status().quorum()).isFalse();
@@ -283,6 +283,6 @@ class QuorumLossRecoveryTest {
     time.runFor(Duration.ofMinutes(1));
     assertThat(late.count("write")).isGreaterThanOrEqualTo(4);
     assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(1);
-    assertThat(cluster.hasWarning("b", WarningCode.SINK_PARTIAL)).isTrue();
+    assertThat(cluster.hasWarning("b", "sink-partial")).isTrue();
   }
 }

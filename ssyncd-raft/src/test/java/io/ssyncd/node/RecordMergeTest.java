@@ -597,6 +597,6 @@ class RecordMergeTest {
     assertThat(cluster.farmEndpoint("b").orders)
         .last()
         .matches(WriteOrder::allowsConcurrentClientTraffic);
-    assertThat(cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT)).isFalse();
+    assertThat(cluster.hasWarning("b", "not-kept-current")).isFalse();
   }
 }

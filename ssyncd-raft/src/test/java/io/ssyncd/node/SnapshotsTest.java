@@ -159,7 +159,7 @@ class SnapshotsTest {
     assertThatExceptionOfType(UnusableSnapshotException.class)
         .isThrownBy(() -> restore("b", cut))
         .withMessageContaining("before byte " + cut.length);
-    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.RESTORE_UNFINISHED));
+    time.awaitThat(() -> !cluster.hasWarning("b", "restore-unfinished"));
     assertThat(cluster.node("a").table().digest(Scope.farm("f1"))).isEqualTo(before);
   }
 
@@ -169,15 +169,15 @@ class SnapshotsTest {
     Entry begin = new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1));
     long unused = cluster.log.commit(EntryCodec.encode(begin));
     for (String name : List.of("a", "b", "c")) {
-      time.awaitThat(() -> cluster.hasWarning(name, WarningCode.RESTORE_UNFINISHED));
+      time.awaitThat(() -> cluster.hasWarning(name, "restore-unfinished"));
     }
     assertThat(cluster.node("c").abandonRestore()).isTrue();
     assertThat(cluster.node("c").abandonRestore()).isFalse();
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED));
+    time.awaitThat(() -> !cluster.hasWarning("a", "restore-unfinished"));
     cluster.log.commit(
         EntryCodec.encode(new Entry.Restore(UUID.randomUUID(), new Entry.RestoreStep.Begin(1))));
     assertThat(restore("a", file).saved().records()).isEqualTo(2);
-    assertThat(cluster.hasWarning("a", WarningCode.RESTORE_UNFINISHED)).isFalse();
+    assertThat(cluster.hasWarning("a", "restore-unfinished")).isFalse();
   }
 
   @Test

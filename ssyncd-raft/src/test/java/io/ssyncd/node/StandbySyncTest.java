@@ -84,7 +84,7 @@ class StandbySyncTest {
     cluster.startAll();
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    time.awaitThat(() -> cluster.hasWarning("a", "vip-elsewhere"));
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
     ScriptedEndpoint kernel = recentEndpoint("a");
@@ -243,14 +243,14 @@ class StandbySyncTest {
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     awaitLocalRecordCount("b", F1, 1);
     cluster.farmEndpoint("b").putRecord(session("astray", 2));
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    time.awaitThat(() -> cluster.hasWarning("b", "not-kept-current"));
     long writes = cluster.farmEndpoint("b").count("write");
     cluster.farmEndpoint("a").putRecord(session("l", 3));
     awaitLocalRecordCount("c", F1, 2);
     time.awaitThat(() -> standbySyncStatus("b", F1).lagEntries() > 0);
     assertThat(standbySyncStatus("b", F1).paused()).contains("traffic");
     assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(writes);
-    assertThat(cluster.hasWarning("c", WarningCode.NOT_KEPT_CURRENT)).isFalse();
+    assertThat(cluster.hasWarning("c", "not-kept-current")).isFalse();
   }
 
   @Test
@@ -287,7 +287,7 @@ class StandbySyncTest {
     assertThat(standbySyncStatus("a", F1).paused()).contains("was the leader");
     assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(writes);
     awaitLocalRecordCount("c", F1, 2);
-    assertThat(cluster.hasWarning("a", WarningCode.NOT_KEPT_CURRENT)).isTrue();
+    assertThat(cluster.hasWarning("a", "not-kept-current")).isTrue();
   }
 
   @Test
@@ -331,7 +331,7 @@ class StandbySyncTest {
     cluster.log.refuseTransfers(true);
     cluster.addresses.get("a").clear();
     cluster.addresses.get("b").add(address);
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.NOT_KEPT_CURRENT));
+    time.awaitThat(() -> cluster.hasWarning("b", "not-kept-current"));
     assertThat(standbySyncStatus("b", F1).paused()).contains("VIP");
     assertThat(standbySyncStatus("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
   }
@@ -399,11 +399,11 @@ class StandbySyncTest {
     time.awaitThat(() -> standbySyncStatus("b", Feed.RECENT).lagEntries() == 0);
     recentEndpoint("b").failures.set(1);
     recentEndpoint("a").putRecord(entry("T", 2, 5));
-    time.awaitThat(() -> cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> cluster.hasWarning("b", "sink-failed"));
     awaitLocalRecordCount("b", Feed.RECENT, 2);
     assertThat(recentEndpoint("b").orders.get(recentEndpoint("b").orders.size() - 1).scopes())
         .isEmpty();
-    time.awaitThat(() -> !cluster.hasWarning("b", WarningCode.SINK_FAILED));
+    time.awaitThat(() -> !cluster.hasWarning("b", "sink-failed"));
   }
 
   @Test

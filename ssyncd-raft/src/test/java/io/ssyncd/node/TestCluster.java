@@ -13,6 +13,7 @@ import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.VirtualTime;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
@@ -314,8 +315,9 @@ public final class TestCluster implements AutoCloseable {
     nodes.keySet().forEach(name -> awaitSessionCount(name, sessions));
   }
 
-  public boolean hasWarning(String name, WarningCode code) {
-    return node(name).status().warnings().stream().anyMatch(w -> w.code().equals(code.word()));
+  public boolean hasWarning(String name, String code) {
+    WarningCatalogue.find(code).orElseThrow(() -> new IllegalArgumentException(code));
+    return node(name).status().warnings().stream().anyMatch(w -> w.code().equals(code));
   }
 
   public static HttpSession session(String key, long at) {

@@ -35,12 +35,12 @@ class UnwrittenRecordsTest extends PromotionFixture {
   void allMembersWarnIfOperatorStopsReplicatingNonEmptyFarm() throws Exception {
     cluster.feeds = List.of(F1, F2);
     leadWithSession();
-    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
+    assertThat(cluster.hasWarning("b", "not-written")).isFalse();
 
     time.await(cluster.node("a").execute(new Operation.StopFeed(F2)));
     time.await(cluster.node("a").execute(new Operation.StopFeed(F1)));
     for (String name : List.of("a", "b", "c")) {
-      time.awaitThat(() -> cluster.hasWarning(name, WarningCode.NOT_WRITTEN));
+      time.awaitThat(() -> cluster.hasWarning(name, "not-written"));
     }
     cluster.electAndAwaitIngest("b");
     assertThat(cluster.farmEndpoint("b").localRecords).isEmpty();
@@ -49,7 +49,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
     time.await(cluster.node("a").execute(new Operation.StartFeed(F1)));
     time.awaitThat(() -> cluster.farmEndpoint("b").localRecords.size() == 1);
     time.awaitThat(() -> trackValueReason("b").endsWith("finished its promotion"));
-    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
+    assertThat(cluster.hasWarning("b", "not-written")).isFalse();
   }
 
   @Test
@@ -58,7 +58,7 @@ class UnwrittenRecordsTest extends PromotionFixture {
     leadWithSession();
     cluster.electAndAwaitIngest("b");
     assertThat(trackValueReason("b")).contains("1 record of http f1", "promotion.write");
-    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isTrue();
+    assertThat(cluster.hasWarning("b", "not-written")).isTrue();
   }
 
   @Test
@@ -66,9 +66,9 @@ class UnwrittenRecordsTest extends PromotionFixture {
     cluster.feeds = List.of(F1, Feed.RECENT);
     cluster.order = List.of(Kind.RECENT);
     leadWithSession();
-    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isTrue();
+    assertThat(cluster.hasWarning("b", "not-written")).isTrue();
     cluster.endpoint("b", Feed.RECENT).takesIn = Set.of(session("k", 1).key().scope());
-    assertThat(cluster.hasWarning("b", WarningCode.NOT_WRITTEN)).isFalse();
+    assertThat(cluster.hasWarning("b", "not-written")).isFalse();
   }
 
   @Test
@@ -82,6 +82,6 @@ class UnwrittenRecordsTest extends PromotionFixture {
     cluster.awaitSessionCountOnAll(1);
     cluster.electAndAwaitIngest("c");
     assertThat(trackValueReason("c")).contains("1 record of http f1", "not configured");
-    assertThat(cluster.hasWarning("a", WarningCode.NOT_WRITTEN)).isFalse();
+    assertThat(cluster.hasWarning("a", "not-written")).isFalse();
   }
 }

@@ -16,7 +16,7 @@ import io.ssyncd.ctl.records.FindCommand;
 import io.ssyncd.ctl.records.HistoryCommand;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.daemon.control.api.ExitCode;
-import io.ssyncd.node.WarningCode;
+import io.ssyncd.node.warning.ClusterWarning;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -117,10 +117,10 @@ class LayoutsTest {
       source.put("events", Long.MAX_VALUE).put("connected", false).put("notAdopted", 1 << 30);
     }
     ((ObjectNode) status.path("sessions").path("recent")).put("T".repeat(200), Long.MAX_VALUE);
-    for (WarningCode code : WarningCode.values()) {
+    for (ClusterWarning code : ClusterWarning.values()) {
       ((ArrayNode) status.path("warnings"))
           .addObject()
-          .put("code", code.word())
+          .put("code", code.code())
           .put("text", "something about " + EVIL + " is wrong, and it takes many words to say so");
     }
     status.putArray("awaited").add(LONG).add(WIDE).add(EVIL).add("lb4");
@@ -382,7 +382,6 @@ class LayoutsTest {
     assertThat(text(status, ExitCode.OK)).contains("Upgrade  waiting for lb3;");
   }
 
-
   @Test
   void longestNamesAndLargestNumbersFitIn80Columns() {
     ObjectNode status = extremeStatus();
@@ -474,7 +473,8 @@ class LayoutsTest {
     ((ArrayNode) status.path("warnings"))
         .addObject()
         .put("code", "two-nodes")
-        .put("text", "two voters").put("advice", "Add a witness: ssyncdctl member add NAME HOST:PORT --witness");
+        .put("text", "two voters")
+        .put("advice", "Add a witness: ssyncdctl member add NAME HOST:PORT --witness");
 
     assertThat(text(status, ExitCode.OK))
         .endsWith(

@@ -139,9 +139,11 @@ class RecordWriteMetricsTest {
         "0",
         new DigestReport(0, null, List.of(), List.of()),
         List.of(),
-        new AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0),
+        new AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0, null, null),
         new TreeMap<>(),
         List.of(new FeedStatus(Feed.farm("shop"), true, false, true, 0, 0, 0, List.of(), sink)),
+        List.of(),
+        List.of(),
         List.of(),
         List.of());
   }

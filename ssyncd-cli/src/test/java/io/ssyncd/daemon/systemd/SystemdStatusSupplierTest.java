@@ -68,11 +68,14 @@ class SystemdStatusSupplierTest {
             "0",
             new DigestReport(0, null, List.of(), List.of()),
             List.of(),
-            new NodeStatus.AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0),
+            new NodeStatus.AddressStatus(
+                null, null, "unwatched", new TreeMap<>(), 0, 0, 0, null, null),
             new TreeMap<>(),
             List.of(),
             List.of(),
-            List.of(warnings).stream().map(code -> new Warning(code, "why")).toList());
+            List.of(warnings).stream().map(code -> new Warning(code, "why")).toList(),
+            List.of(),
+            List.of());
     return new SystemdStatusSupplier(() -> status, () -> stalled, () -> running).get();
   }
 }

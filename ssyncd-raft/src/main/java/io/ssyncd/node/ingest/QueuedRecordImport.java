@@ -62,11 +62,6 @@ public final class QueuedRecordImport extends RecordImport {
   }
 
   @Override
-  public int waiting() {
-    return counters.queueDepth();
-  }
-
-  @Override
   public long refused() {
     return counters.refusedRecordCount();
   }

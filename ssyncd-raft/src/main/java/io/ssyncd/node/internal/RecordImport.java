@@ -46,9 +46,6 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   /** Returns whether the import has ended, because it was closed or this leader's term is over. */
   public abstract boolean isOver();
 
-  /** Returns the number of queued changes that have not been proposed yet. */
-  public abstract int waiting();
-
   /**
    * Returns the number of records rejected because of a record limit or because some member does
    * not support their kind.

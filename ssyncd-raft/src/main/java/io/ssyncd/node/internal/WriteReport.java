@@ -50,39 +50,6 @@ public record WriteReport(
     errorsByKind = Collections.unmodifiableMap(new TreeMap<>(errorsByKind));
   }
 
-  /**
-   * Creates a report in which no error is specific to one record kind, so {@link #errorsByKind} is
-   * empty.
-   */
-  public WriteReport(
-      Result result,
-      boolean dryRun,
-      boolean lastKnown,
-      long stateAgeMs,
-      String node,
-      long index,
-      long term,
-      long epoch,
-      long durationMs,
-      List<ScopeReport> scopes,
-      List<String> errors,
-      List<String> notes) {
-    this(
-        result,
-        dryRun,
-        lastKnown,
-        stateAgeMs,
-        node,
-        index,
-        term,
-        epoch,
-        durationMs,
-        scopes,
-        errors,
-        notes,
-        Map.of());
-  }
-
   /** The overall outcome of a write. */
   public enum Result {
     /** All records were written or already present. */

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.TestCluster;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.nio.file.Path;
@@ -61,7 +60,7 @@ class ClusterMemberViewTest {
       cluster.farmEndpoint("a").putRecord(session("k" + n, n));
       time.awaitThat(() -> cluster.node("a").table().get(session("k" + n, 0).key()) != null);
     }
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.MEMBER_UNREACHABLE));
+    time.awaitThat(() -> cluster.hasWarning("a", "member-unreachable"));
     time.awaitAsserted(
         () -> {
           NodeStatus.MemberStatus c = cluster.node("a").status().members().get(2);
@@ -72,7 +71,7 @@ class ClusterMemberViewTest {
         });
     assertThat(cluster.node("a").status().inSync()).isFalse();
     assertThat(cluster.node("c").status().quorum()).isFalse();
-    assertThat(cluster.hasWarning("c", WarningCode.NO_QUORUM)).isTrue();
+    assertThat(cluster.hasWarning("c", "no-quorum")).isTrue();
     cluster.log.heal("c");
     time.awaitThat(() -> cluster.node("a").status().inSync());
   }
@@ -82,7 +81,7 @@ class ClusterMemberViewTest {
     cluster.farmEndpoint("a").digest = Optional.of("one");
     cluster.farmEndpoint("b").digest = Optional.of("two");
     cluster.farmEndpoint("c").digest = Optional.of("one");
-    time.awaitThat(() -> cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
+    time.awaitThat(() -> cluster.hasWarning("c", "configuration-differs"));
     time.awaitAsserted(
         () ->
             assertThat(cluster.node("c").status().warnings())
@@ -91,6 +90,6 @@ class ClusterMemberViewTest {
                     warning ->
                         assertThat(warning.text()).contains("farm f1").contains("a, c versus b")));
     cluster.farmEndpoint("b").digest = Optional.of("one");
-    time.awaitThat(() -> !cluster.hasWarning("c", WarningCode.CONFIGURATION_DIFFERS));
+    time.awaitThat(() -> !cluster.hasWarning("c", "configuration-differs"));
   }
 }

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.TestCluster;
-import io.ssyncd.node.WarningCode;
 import io.ssyncd.node.runtime.VirtualTime;
 import java.net.InetAddress;
 import java.net.SocketException;
@@ -42,12 +41,12 @@ class VipTest {
     cluster.log.elect("a");
     cluster.awaitState("a", NodeState.VERIFIED);
     time.awaitThat(() -> cluster.readTrackValue("a").equals("100"));
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    time.awaitThat(() -> cluster.hasWarning("a", "vip-elsewhere"));
     assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "wrote");
     assertThat(cluster.log.transfers()).isEmpty();
     cluster.addresses.get("a").add(vip);
     cluster.awaitState("a", NodeState.INGESTING);
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.VIP_ELSEWHERE));
+    time.awaitThat(() -> !cluster.hasWarning("a", "vip-elsewhere"));
     assertThat(cluster.farmEndpoint("a").ingesting()).isTrue();
   }
 
@@ -56,15 +55,15 @@ class VipTest {
   void allMembersWarnIfTwoHostsHoldTheVip() {
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
-    assertThat(cluster.hasWarning("a", WarningCode.VIP_TWICE)).isFalse();
+    assertThat(cluster.hasWarning("a", "vip-twice")).isFalse();
     cluster.addresses.get("c").add(vip);
     for (String each : List.of("a", "b", "c")) {
-      time.awaitThat(() -> cluster.hasWarning(each, WarningCode.VIP_TWICE));
+      time.awaitThat(() -> cluster.hasWarning(each, "vip-twice"));
     }
     assertThat(cluster.node("b").status().warnings())
         .anyMatch(warning -> warning.text().contains("a and c"));
     cluster.addresses.get("c").clear();
-    time.awaitThat(() -> !cluster.hasWarning("a", WarningCode.VIP_TWICE));
+    time.awaitThat(() -> !cluster.hasWarning("a", "vip-twice"));
   }
 
   @Test
@@ -131,7 +130,7 @@ class VipTest {
     cluster.addresses.get("a").add(vip);
     cluster.electAndAwaitIngest("a");
     cluster.addresses.get("c").add(vip);
-    time.awaitThat(() -> cluster.hasWarning("a", WarningCode.VIP_TWICE));
+    time.awaitThat(() -> cluster.hasWarning("a", "vip-twice"));
 
     time.await(cluster.node("a").transfer(null));
 

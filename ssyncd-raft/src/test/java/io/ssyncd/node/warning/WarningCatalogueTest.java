@@ -3,7 +3,6 @@ package io.ssyncd.node.warning;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WarningCode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,8 +27,6 @@ class WarningCatalogueTest {
     assertThat(Files.readAllLines(RELEASED_CODES))
         .hasSize(107)
         .allSatisfy(code -> assertThat(WarningCatalogue.find(code)).as(code).isPresent());
-    assertThat(WarningCode.values())
-        .allSatisfy(code -> assertThat(WarningCatalogue.find(code.word())).isPresent());
   }
 
   @Test

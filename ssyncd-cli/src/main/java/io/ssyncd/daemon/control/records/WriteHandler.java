@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 
@@ -182,6 +183,7 @@ public final class WriteHandler implements ControlHandler {
         report.durationMs(),
         report.scopes(),
         List.of(),
-        notes);
+        notes,
+        Map.of());
   }
 }

@@ -60,12 +60,15 @@ class StatusPageDataTest {
         new DigestReport(0, null, List.of(), List.of()),
         List.of(
             new MemberStatus(
-                "lb1", "a:1", false, true, "leader", true, 10L, 0L, 0L, 0.0, 0.0, null)),
-        new AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0),
+                "lb1", "a:1", false, true, "leader", true, 10L, 0L, 0L, 0.0, 0.0, null, null, null,
+                null)),
+        new AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0, null, null),
         sessions,
         List.of(new FeedStatus(Feed.farm("shop"), true, true, true, 0, 0, 0, List.of(), sink)),
         List.of(),
-        List.of(warnings));
+        List.of(warnings),
+        List.of(),
+        List.of());
   }
 
   private static ObjectNode page(NodeStatus status) {
@@ -210,6 +213,7 @@ class StatusPageDataTest {
 
   private static MemberStatus lb3(boolean reachable, @Nullable Long lagMs) {
     return new MemberStatus(
-        "lb3", "c:1", false, true, null, reachable, null, null, lagMs, null, null, null);
+        "lb3", "c:1", false, true, null, reachable, null, null, lagMs, null, null, null, null, null,
+        null);
   }
 }
