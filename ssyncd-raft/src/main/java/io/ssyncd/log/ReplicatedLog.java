@@ -55,7 +55,11 @@ public interface ReplicatedLog extends AutoCloseable {
     return false;
   }
 
-  /** Returns whether this member has never joined a cluster. May be called before the start. */
+  /**
+   * Returns whether this member has never joined a cluster. May be called before the start.
+   *
+   * @hidden
+   */
   default boolean isEmpty() {
     return true;
   }
@@ -63,6 +67,8 @@ public interface ReplicatedLog extends AutoCloseable {
   /**
    * Supplies the state with which a new cluster starts. Call this before {@link #start}. It has no
    * effect unless the log is empty, and a member that finds a running cluster joins that instead.
+   *
+   * @hidden
    */
   default void restoreFrom(InitialState state) {
     throw new UnsupportedOperationException("This log cannot start from a backup.");
@@ -76,7 +82,11 @@ public interface ReplicatedLog extends AutoCloseable {
     return Optional.empty();
   }
 
-  /** Returns the last log index of the backup from which the cluster was formed, or 0. */
+  /**
+   * Returns the last log index of the backup from which the cluster was formed, or 0.
+   *
+   * @hidden
+   */
   default long restoredIndex() {
     return 0;
   }
@@ -92,7 +102,11 @@ public interface ReplicatedLog extends AutoCloseable {
    */
   CompletableFuture<Committed> propose(byte[] entry);
 
-  /** The maximum number of proposals that may be queued behind the one in flight. */
+  /**
+   * The maximum number of proposals that may be queued behind the one in flight.
+   *
+   * @hidden
+   */
   int MAX_WAITING = 1024;
 
   /**
@@ -118,6 +132,8 @@ public interface ReplicatedLog extends AutoCloseable {
    * <p>Callers need this size to erase an entry from disk, because log compaction deletes only
    * complete segments. Commit at least one segment's worth of further entries, and then call {@link
    * #snapshot}.
+   *
+   * @hidden
    */
   default long fileBytes() {
     return 0;
@@ -136,6 +152,8 @@ public interface ReplicatedLog extends AutoCloseable {
    * Returns whether this member, which has just become the leader, was elected after an election
    * timeout and not through {@link #transfer}. The result is valid only for a few seconds after the
    * election. An implementation that does not track the reason returns false.
+   *
+   * @hidden
    */
   default boolean wasElectedByFailover() {
     return false;
@@ -145,6 +163,8 @@ public interface ReplicatedLog extends AutoCloseable {
    * Chooses whether this member, as a busy leader, sends each commit index to the followers at once
    * instead of with its next entries. That costs one more request per commit and follower, unless
    * the followers can infer the commit. An implementation may ignore the call. Never blocks.
+   *
+   * @hidden
    */
   default void setAnnounceEveryCommit(boolean enabled) {}
 
@@ -175,6 +195,7 @@ public interface ReplicatedLog extends AutoCloseable {
    * Opens a cursor over the committed entries that have not been compacted yet.
    *
    * @return a cursor that the caller must close
+   * @hidden
    */
   LogCursor read();
 
@@ -185,6 +206,7 @@ public interface ReplicatedLog extends AutoCloseable {
    * nothing.
    *
    * @throws IOException if the log is closed, is unreadable, or is compacted during the call
+   * @hidden
    */
   default void replayStoredEntries(StateMachine target) throws IOException, InterruptedException {}
 
@@ -192,12 +214,16 @@ public interface ReplicatedLog extends AutoCloseable {
    * Returns a message for operators that explains why this member is outside its cluster, for
    * example because it was removed or not yet added. Returns null if it belongs to the cluster or
    * no peer has responded. Never blocks.
+   *
+   * @hidden
    */
   @Nullable String outside();
 
   /**
    * Returns whether a running member that is not a witness refuses this one as a non-member. Never
    * blocks.
+   *
+   * @hidden
    */
   default boolean isRefusedByBalancer() {
     return false;
@@ -218,6 +244,8 @@ public interface ReplicatedLog extends AutoCloseable {
   /**
    * Returns the time since the Raft thread last made progress. The value is close to zero when the
    * thread is healthy, and zero if no such thread runs. Never blocks.
+   *
+   * @hidden
    */
   default Duration stalled() {
     return Duration.ZERO;
@@ -226,6 +254,8 @@ public interface ReplicatedLog extends AutoCloseable {
   /**
    * Returns the disk usage statistics of the local Raft log and its latest snapshot. Each call
    * lists the log directory.
+   *
+   * @hidden
    */
   default LogFigures figures() {
     return LogFigures.NONE;
@@ -234,6 +264,8 @@ public interface ReplicatedLog extends AutoCloseable {
   /**
    * Returns the longest flush of the local disk in the last 15 s, including a running one. Never
    * blocks.
+   *
+   * @hidden
    */
   default Duration longestFlush() {
     return Duration.ZERO;
@@ -242,17 +274,25 @@ public interface ReplicatedLog extends AutoCloseable {
   /**
    * Returns the time that a caller should add to its timeout for a commit or a leadership transfer,
    * because a member's disk is slow. It is zero with healthy disks. Never blocks.
+   *
+   * @hidden
    */
   default Duration slowDiskAllowance() {
     return Duration.ZERO;
   }
 
-  /** Returns all members, including the local one, sorted by name. Never blocks. */
+  /**
+   * Returns all members, including the local one, sorted by name. Never blocks.
+   *
+   * @hidden
+   */
   List<LogMember> members();
 
   /**
    * Returns the time since another member last responded, or null if it has not responded since
    * this log started. Never blocks.
+   *
+   * @hidden
    */
   default @Nullable Duration timeSinceLastContact(String member) {
     return null;
@@ -261,6 +301,8 @@ public interface ReplicatedLog extends AutoCloseable {
   /**
    * Returns why another member is unreachable, or null if it is reachable or the reason is unknown.
    * Never blocks.
+   *
+   * @hidden
    */
   default @Nullable String failure(String member) {
     return null;
@@ -273,6 +315,8 @@ public interface ReplicatedLog extends AutoCloseable {
 
   /**
    * Returns event counters by name, such as rejected proposals and retried requests. Never blocks.
+   *
+   * @hidden
    */
   default Map<String, Long> counters() {
     return Map.of();
@@ -284,10 +328,15 @@ public interface ReplicatedLog extends AutoCloseable {
    * about half a second.
    *
    * @param notice the encoded status message
+   * @hidden
    */
   void publish(byte[] notice);
 
-  /** The maximum size of a member status message, see {@link #publish}. */
+  /**
+   * The maximum size of a member status message, see {@link #publish}.
+   *
+   * @hidden
+   */
   int MAX_NOTICE_BYTES = 8 * 1024;
 
   /**
@@ -297,6 +346,7 @@ public interface ReplicatedLog extends AutoCloseable {
    *
    * @param ranking compares two members; the greater one is the preferred successor. It runs on the
    *     log's threads and must not block
+   * @hidden
    */
   void preferHeirs(Comparator<LogMember> ranking);
 
@@ -308,16 +358,23 @@ public interface ReplicatedLog extends AutoCloseable {
    * @param request the request, at most {@link #MAX_TALK_BYTES}
    * @return the response; fails with {@link LogUnavailableException} if the member times out,
    *     rejects the request, or runs a release without this feature
+   * @hidden
    */
   CompletableFuture<byte[]> ask(String member, byte[] request);
 
   /**
    * Registers the handler for requests that other members send with {@link #ask}. Requests are
    * rejected until a handler is registered.
+   *
+   * @hidden
    */
   void answer(Questions handler);
 
-  /** The maximum size of a request or response of {@link #ask}. */
+  /**
+   * The maximum size of a request or response of {@link #ask}.
+   *
+   * @hidden
+   */
   int MAX_TALK_BYTES = 256 * 1024;
 
   /**

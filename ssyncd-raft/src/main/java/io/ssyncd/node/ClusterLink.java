@@ -107,5 +107,10 @@ public interface ClusterLink {
    * @param holdsAddress whether the member's host holds a VIP
    */
   record Member(
-      String name, boolean self, boolean witness, boolean reachable, boolean holdsAddress) {}
+      String name, boolean self, boolean witness, boolean reachable, boolean holdsAddress) {
+    /**
+     * @hidden
+     */
+    public Member {}
+  }
 }

@@ -75,10 +75,10 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Thread-safe.
  *
- * <p>The methods {@code save}, {@code restore}, {@code purge}, {@code diff}, {@code history} and
- * {@code close} block the caller. All other methods return immediately, some of them with a future.
- * Listeners and future callbacks run on the library's own threads, so move slow work to another
- * thread, for example with {@code thenApplyAsync}.
+ * <p>The methods {@code start}, {@code diff} and {@code close} block the caller. All other methods
+ * of the public API return immediately, some of them with a future. Listeners and future callbacks
+ * run on the library's own threads, so move slow work to another thread, for example with {@code
+ * thenApplyAsync}.
  */
 public final class SyncNode implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(SyncNode.class);
@@ -219,6 +219,7 @@ public final class SyncNode implements AutoCloseable {
    * finds a running one.
    *
    * @throws LogRefusedException also if the file is needed but unusable; nothing was changed
+   * @hidden
    */
   public void start(Path backup) throws LogRefusedException {
     BackupFile.restoreIfEmpty(backup, raft, services.servicesByCode().keySet());
@@ -228,12 +229,18 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Registers a listener for state changes. A listener registered before {@link #start} also
    * receives the initial state.
+   *
+   * @hidden
    */
   public void onChange(NodeChange.Listener listener) {
     listeners.add(listener);
   }
 
-  /** Adds a component's warnings and queues to this member's status. */
+  /**
+   * Adds a component's warnings and queues to this member's status.
+   *
+   * @hidden
+   */
   public void show(StatusPart part) {
     statusParts.add(part);
   }
@@ -256,6 +263,8 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Returns the longest time for which an essential thread has made no progress; normally close to
    * zero. A stall of many seconds means that the process should be restarted. Never blocks.
+   *
+   * @hidden
    */
   public Duration stalled() {
     Duration node = started().timeSinceLastTick();
@@ -267,6 +276,8 @@ public final class SyncNode implements AutoCloseable {
    * Returns how closely this host's proxies and kernel have followed the replicated state. While
    * this member is a follower, it periodically writes the replicated records to both (standby
    * sync). Never blocks.
+   *
+   * @hidden
    */
   public FollowedSinks followed() {
     return started().replication().standbySyncStatus();
@@ -275,17 +286,27 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Returns the Raft log's event counters by name. They count how often a limit was exceeded, and
    * how often a peer was rejected because it did not authenticate. Never blocks.
+   *
+   * @hidden
    */
   public Map<String, Long> counters() {
     return raft.counters();
   }
 
-  /** Returns the Raft log's disk usage. Reads the log directory. */
+  /**
+   * Returns the Raft log's disk usage. Reads the log directory.
+   *
+   * @hidden
+   */
   public LogFigures logFigures() {
     return raft.figures();
   }
 
-  /** Returns the longest flush of the Raft log's disk in the last 15 s. Never blocks. */
+  /**
+   * Returns the longest flush of the Raft log's disk in the last 15 s. Never blocks.
+   *
+   * @hidden
+   */
   public Duration longestLogFlush() {
     return raft.longestFlush();
   }
@@ -304,6 +325,8 @@ public final class SyncNode implements AutoCloseable {
    * Returns the feeds (farms, and groups of kernel tables or maps) that should be replicated. A
    * feed is included if it is configured or an operator has started it, unless an operator has
    * stopped it. Uses the local replica and never blocks.
+   *
+   * @hidden
    */
   public SortedSet<Feed> wantedFeeds() {
     SortedSet<Feed> wanted = new TreeSet<>(configured);
@@ -321,6 +344,7 @@ public final class SyncNode implements AutoCloseable {
    * @param next the new configuration; settings that are not listed here keep their startup values
    * @param kinds the factories for local sources and sinks from now on
    * @param shouldReopen selects the farms, or groups of tables or maps, to close and reopen
+   * @hidden
    */
   public void exchange(NodeConfig next, List<EndpointFactory> kinds, Predicate<Feed> shouldReopen) {
     NodeComponents currentParts = started();
@@ -329,7 +353,11 @@ public final class SyncNode implements AutoCloseable {
     currentParts.reconfigure(next, endpoints, shouldReopen);
   }
 
-  /** Registers a listener for every log entry that this member applies from now on. */
+  /**
+   * Registers a listener for every log entry that this member applies from now on.
+   *
+   * @hidden
+   */
   public void onApplied(TableListener listener) {
     table.onApplied(listener);
   }
@@ -337,6 +365,8 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Unregisters a listener that was passed to {@link #onApplied}, so that it receives no more log
    * entries. A callback that is already running still completes.
+   *
+   * @hidden
    */
   public void noMore(TableListener listener) {
     table.noMore(listener);
@@ -347,6 +377,7 @@ public final class SyncNode implements AutoCloseable {
    * time.
    *
    * @return the report; the future fails only on an internal error
+   * @hidden
    */
   public CompletableFuture<WriteReport> write(WriteRequest request) {
     return started().commands().writer().write(request);
@@ -358,6 +389,7 @@ public final class SyncNode implements AutoCloseable {
    * @return a future that completes when this member has applied the command. The future fails with
    *     {@link LogUnavailableException}, with {@link IllegalArgumentException} if the command is
    *     invalid, or with {@link UnknownFarmException} if it stops or clears an unknown farm.
+   * @hidden
    */
   public CompletableFuture<Void> execute(Entry.Operation operation) {
     return started().commands().execute(operation);
@@ -372,6 +404,7 @@ public final class SyncNode implements AutoCloseable {
    * @return the number of rows removed from each local table. The future fails like {@link
    *     #execute}, or with an {@link java.io.IOException} if only a local table could not be
    *     cleared.
+   * @hidden
    */
   public CompletableFuture<SortedMap<Scope, Integer>> clear(Kind kind, @Nullable Scope scope) {
     return started().commands().clear(kind, scope);
@@ -387,6 +420,7 @@ public final class SyncNode implements AutoCloseable {
    * @param recordFilter selects among the current records
    * @param dryRun whether to only count the matching records
    * @throws LogUnavailableException if the outcome is unknown; repeat the purge
+   * @hidden
    */
   public PurgeReport purge(Predicate<SessionRecord> recordFilter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
@@ -396,6 +430,8 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Polls the local proxy for new {@linkplain Kind#isOverride overrides}, and waits briefly until
    * they are committed. Returns normally if the proxy or the quorum is unreachable.
+   *
+   * @hidden
    */
   public void commitLocalOverrides() throws InterruptedException {
     started().commands().commitLocalOverrides();
@@ -403,6 +439,8 @@ public final class SyncNode implements AutoCloseable {
 
   /**
    * Returns this member's endpoint for stick tables or overrides, if it is open. Do not close it.
+   *
+   * @hidden
    */
   public Optional<Endpoint> endpointOf(Kind kind) {
     return started().commands().endpointOf(kind);
@@ -415,6 +453,7 @@ public final class SyncNode implements AutoCloseable {
    * @param dryRun whether to only count the matching overrides
    * @return the number of matching overrides in each backend or file
    * @throws LogUnavailableException if the outcome is unknown; repeat the reset
+   * @hidden
    */
   public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
@@ -429,6 +468,7 @@ public final class SyncNode implements AutoCloseable {
    * @return the header of the snapshot
    * @throws LogUnavailableException if there is no quorum; nothing was written
    * @throws java.io.IOException if writing to {@code to} fails
+   * @hidden
    */
   public SavedTable save(OutputStream to)
       throws IOException, LogUnavailableException, InterruptedException {
@@ -440,6 +480,7 @@ public final class SyncNode implements AutoCloseable {
    *
    * @param withheld tests whether a key must not be disclosed
    * @return the header of the snapshot, or empty if such a key exists and nothing was written
+   * @hidden
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException, InterruptedException {
@@ -452,6 +493,7 @@ public final class SyncNode implements AutoCloseable {
    * changes that were proposed but never confirmed.
    *
    * @throws LogUnavailableException if this member has no replicated state yet
+   * @hidden
    */
   public Optional<SavedTable> saveLocalReplica(OutputStream to, Predicate<SessionKey> withheld)
       throws IOException, LogUnavailableException {
@@ -467,13 +509,18 @@ public final class SyncNode implements AutoCloseable {
    * @throws io.ssyncd.table.state.UnusableSnapshotException if the snapshot is damaged
    * @throws RestoreRefusedException if the snapshot is intact but does not fit this cluster
    * @throws LogUnavailableException if the outcome is unknown; repeat the restore
+   * @hidden
    */
   public RestoreReport restore(InputStream from, boolean otherCluster)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
     return restore(from, otherCluster, Set.of());
   }
 
-  /** Like {@link #restore(InputStream, boolean)}, but also restores the given override kinds. */
+  /**
+   * Like {@link #restore(InputStream, boolean)}, but also restores the given override kinds.
+   *
+   * @hidden
+   */
   public RestoreReport restore(InputStream from, boolean otherCluster, Set<Kind> includedOverrides)
       throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
     return started().commands().backups().restore(from, otherCluster, includedOverrides);
@@ -484,6 +531,7 @@ public final class SyncNode implements AutoCloseable {
    * received for it, and its status warning is cleared. Blocks.
    *
    * @return whether an unfinished restore existed
+   * @hidden
    */
   public boolean abandonRestore() throws LogUnavailableException, InterruptedException {
     return started().commands().backups().abandonUnfinishedRestoreIfAny();
@@ -518,6 +566,7 @@ public final class SyncNode implements AutoCloseable {
    * @param name the origin of the records, for log messages
    * @return the import; on a follower, the future fails with a {@link LogUnavailableException} that
    *     names the leader
+   * @hidden
    */
   public CompletableFuture<RecordImport> beginImport(String name) {
     return started().commands().beginImportIfLeader(name);
@@ -530,6 +579,7 @@ public final class SyncNode implements AutoCloseable {
    * @param keyFilter selects the records by key
    * @param maxChanges the maximum number of changes per record, up to {@link Histories#MAX_CHANGES}
    * @throws LogUnavailableException if the log is not running or too many queries are waiting
+   * @hidden
    */
   public LogHistory history(Predicate<SessionKey> keyFilter, int maxChanges)
       throws LogUnavailableException, InterruptedException {
@@ -541,6 +591,8 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Visits the entries of HAProxy's summed tables, which are not replicated records. The visitor
    * also receives the name of the balancer that counted each one.
+   *
+   * @hidden
    */
   public void visitSummedCounters(BiConsumer<String, SessionRecord> visitor) {
     started()
@@ -553,17 +605,27 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Returns why this balancer should receive no clients, or empty if it should. Only maintenance
    * mode, faults of the local proxy and the lack of the cluster's state count. Never blocks.
+   *
+   * @hidden
    */
   public Optional<String> findReasonToWithdraw() {
     return started().health().findReasonToWithdraw();
   }
 
-  /** Returns how well this balancer would serve clients. Never blocks. */
+  /**
+   * Returns how well this balancer would serve clients. Never blocks.
+   *
+   * @hidden
+   */
   public ServingRank servingRank() {
     return started().health().servingRank();
   }
 
-  /** Returns up to {@code maxRecords} replicated records whose keys match the filter. */
+  /**
+   * Returns up to {@code maxRecords} replicated records whose keys match the filter.
+   *
+   * @hidden
+   */
   public List<SessionRecord> find(Predicate<SessionKey> keyFilter, int maxRecords) {
     List<SessionRecord> found = new ArrayList<>();
     for (Scope scope : table.counts().keySet()) {
@@ -579,17 +641,27 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Returns, for each member, whether it holds the VIP, the time since its last response, its
    * ssyncd version and its uptime. Never blocks.
+   *
+   * @hidden
    */
   public List<NodeStatus.MemberDetails> memberDetails() {
     return started().cluster().members().listMemberDetails();
   }
 
-  /** Returns the recent leader changes that this member observed, newest first. Never blocks. */
+  /**
+   * Returns the recent leader changes that this member observed, newest first. Never blocks.
+   *
+   * @hidden
+   */
   public List<LeaderChange> leaderChanges() {
     return started().reporting().leaderChanges();
   }
 
-  /** Returns the number of record changes applied since the daemon started. Never blocks. */
+  /**
+   * Returns the number of record changes applied since the daemon started. Never blocks.
+   *
+   * @hidden
+   */
   public long mutations() {
     return table.mutations();
   }
@@ -597,6 +669,8 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Returns whether a record's key may contain a secret, such as a password. A session key counts
    * as secret if this host does not know its service's session type. Never blocks.
+   *
+   * @hidden
    */
   public boolean isSecret(SessionKey key) {
     return started().replication().feeds().mayContainSecret(key);
@@ -605,6 +679,8 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Returns one factory for each enabled kind of record, such as Pound sessions or xt_recent
    * entries. The factory opens access to those records on this host.
+   *
+   * @hidden
    */
   public List<EndpointFactory> kinds() {
     return endpoints;
@@ -614,6 +690,8 @@ public final class SyncNode implements AutoCloseable {
    * Returns a translator between replicated records and the form in which they are known to this
    * host's proxy. For example, Pound identifies a service by its position in pound.cfg, whereas the
    * cluster uses a stable ID.
+   *
+   * @hidden
    */
   public HostRecords known() {
     return started().replication().feeds();
@@ -638,31 +716,26 @@ public final class SyncNode implements AutoCloseable {
    * Never blocks.
    *
    * @param member the successor; null selects the best other member
+   * @hidden
    */
   public LeadershipTransferDecision checkLeadershipTransfer(@Nullable String member) {
     return started().leadership().checkTransfer(member);
   }
 
   /**
-   * Returns the handovers of {@code ssyncdctl}, which verify that the VIP follows. The returned
-   * type is internal to the daemon and may change; other programs use {@link #transfer}.
+   * Returns the handovers of {@code ssyncdctl}, which verify that the VIP follows.
+   *
+   * @hidden
    */
   public VerifiedHandovers verifiedHandovers() {
     return started().leadership().verifiedHandovers();
   }
 
   /**
-   * Returns the member to which this member would hand over leadership right after winning an
-   * election, because that member is better prepared to serve clients. Returns empty if this member
-   * would stay leader. Never blocks.
-   */
-  public Optional<String> betterLeader() {
-    return Optional.ofNullable(started().leadership().lastDecision().betterLeader());
-  }
-
-  /**
    * Returns whether this member is in maintenance mode; see {@link #takeOutOfService}. Never
    * blocks.
+   *
+   * @hidden
    */
   public boolean isOutOfService() {
     return started().isInMaintenanceMode();
@@ -676,6 +749,7 @@ public final class SyncNode implements AutoCloseable {
    * @param out true to enter maintenance mode, false to leave it
    * @throws IllegalArgumentException if this member is a witness
    * @throws IOException if the mode could not be saved; the mode is then unchanged
+   * @hidden
    */
   public void takeOutOfService(boolean out) throws IOException {
     started().setMaintenanceMode(out);

@@ -93,12 +93,20 @@ public final class AtomixLog implements ReplicatedLog {
     this(config, AtomixTuning.defaults());
   }
 
-  /** Creates a log with custom tuning. */
+  /**
+   * Creates a log with custom tuning.
+   *
+   * @hidden
+   */
   public AtomixLog(LogConfig config, AtomixTuning tuning) {
     this(config, tuning, NetworkFaultInjector.ALLOW_ALL, createFsyncTargetIfEnabled(config));
   }
 
-  /** Creates a log in which a test can inject network and disk faults. */
+  /**
+   * Creates a log in which a test can inject network and disk faults.
+   *
+   * @hidden
+   */
   public AtomixLog(
       LogConfig config,
       AtomixTuning tuning,
@@ -121,11 +129,17 @@ public final class AtomixLog implements ReplicatedLog {
     return LogFiles.MAX_ENTRY_BYTES - LogFiles.ENVELOPE_BYTES;
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public boolean isEmpty() {
     return !BackupInstaller.hasJoinedCluster(config.directory());
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public void restoreFrom(InitialState state) {
     backup = state;
@@ -138,6 +152,9 @@ public final class AtomixLog implements ReplicatedLog {
         .map(ClusterIdentity::text);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public long restoredIndex() {
     return Optional.ofNullable(localMember)
@@ -235,6 +252,7 @@ public final class AtomixLog implements ReplicatedLog {
    *
    * @throws UncheckedIOException if the file is unreadable or corrupt; the message explains how to
    *     recover
+   * @hidden
    */
   public static SortedMap<String, LogConfig.MemberAddress> knownMembers(Path directory) {
     byte[] stored = new ChecksummedFile(directory, "members", MemberList.MAX_BYTES).read();
@@ -296,6 +314,9 @@ public final class AtomixLog implements ReplicatedLog {
             "this member is too far behind the leader to serve an up-to-date read", cause);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public long fileBytes() {
     return tuning.segmentBytes();
@@ -324,6 +345,9 @@ public final class AtomixLog implements ReplicatedLog {
         .transferTo(successor, TRANSFER_TIMEOUT.plus(slowDiskAllowance()));
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public void setAnnounceEveryCommit(boolean enabled) {
     LocalRaftMember member = localMember;
@@ -332,6 +356,9 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public boolean wasElectedByFailover() {
     LocalRaftMember member = localMember;
@@ -367,6 +394,9 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public LogCursor read() {
     LocalRaftMember member = localMember;
@@ -376,6 +406,9 @@ public final class AtomixLog implements ReplicatedLog {
         EmbeddedRaftServer::commitIndex);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public void replayStoredEntries(StateMachine target) throws IOException, InterruptedException {
     LocalRaftMember member = localMember;
@@ -385,24 +418,36 @@ public final class AtomixLog implements ReplicatedLog {
     new StoredLogReplay(member.raftServer, tuning.proposalTimeout()).applyTo(target);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public @Nullable String outside() {
     LocalRaftMember member = localMember;
     return member == null || member.isStopped() ? null : member.cluster.describeWhyNotInCluster();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public boolean isRefusedByBalancer() {
     LocalRaftMember member = localMember;
     return member != null && !member.isStopped() && member.cluster.isRefusedByBalancer();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public @Nullable String failure(String other) {
     LocalRaftMember member = localMember;
     return member == null || member.isStopped() ? null : member.cluster.connectionFailure(other);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public @Nullable Duration timeSinceLastContact(String other) {
     LocalRaftMember member = localMember;
@@ -422,6 +467,9 @@ public final class AtomixLog implements ReplicatedLog {
     return member == null ? ReplicaState.INCOMPLETE : member.replicaState();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public Duration stalled() {
     LocalRaftMember member = localMember;
@@ -430,6 +478,9 @@ public final class AtomixLog implements ReplicatedLog {
         : member.raftServer.timeSinceRaftThreadWasActive();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public List<LogMember> members() {
     LocalRaftMember member = localMember;
@@ -458,23 +509,35 @@ public final class AtomixLog implements ReplicatedLog {
         null);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public LogFigures figures() {
     return new LogFiles(config).diskUsage();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public Duration longestFlush() {
     LocalRaftMember member = localMember;
     return member == null ? Duration.ZERO : member.flushes.longestFlush();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public Duration slowDiskAllowance() {
     LocalRaftMember member = localMember;
     return member == null ? Duration.ZERO : member.flushes.timers().operationAllowance();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public Map<String, Long> counters() {
     LocalRaftMember member = localMember;
@@ -487,6 +550,9 @@ public final class AtomixLog implements ReplicatedLog {
     return member == null ? List.of() : member.warnings();
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public void publish(byte[] newStatusMessage) {
     if (newStatusMessage.length > MAX_NOTICE_BYTES) {
@@ -503,6 +569,9 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public void preferHeirs(Comparator<LogMember> newRanking) {
     successorRanking = newRanking;
@@ -512,6 +581,9 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public CompletableFuture<byte[]> ask(String other, byte[] request) {
     LocalRaftMember member = localMember;
@@ -525,6 +597,9 @@ public final class AtomixLog implements ReplicatedLog {
     return member.directRequests.sendRequest(other, request);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public void answer(Questions handler) {
     requestHandler = handler;
@@ -552,6 +627,8 @@ public final class AtomixLog implements ReplicatedLog {
   /**
    * Stops immediately without a leadership transfer, to simulate a process crash in tests and
    * demonstrations.
+   *
+   * @hidden
    */
   public void abort() {
     LocalRaftMember member = localMember;
