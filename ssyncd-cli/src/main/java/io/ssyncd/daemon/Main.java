@@ -170,6 +170,8 @@ public final class Main implements Callable<Integer> {
   /**
    * Returns the picocli model of the daemon's command line. Manual pages and shell completion are
    * also generated from this model.
+   *
+   * @hidden
    */
   public static CommandLine commandLine() {
     CommandLine line = new CommandLine(new Main());
@@ -185,10 +187,16 @@ public final class Main implements Callable<Integer> {
     return line;
   }
 
+  /**
+   * @hidden
+   */
   public static List<OptionSpec> pairModeOptions(CommandSpec daemonCommand) {
     return Objects.requireNonNull(daemonCommand.mixins().get("pair")).options();
   }
 
+  /**
+   * @hidden
+   */
   public static List<OptionSpec> generalOptions(CommandSpec daemonCommand) {
     List<OptionSpec> pair = pairModeOptions(daemonCommand);
     return daemonCommand.options().stream().filter(option -> !pair.contains(option)).toList();
@@ -206,6 +214,9 @@ public final class Main implements Callable<Integer> {
     line.getSubcommands().values().forEach(Main::configureUsageExitCode);
   }
 
+  /**
+   * @hidden
+   */
   @Override
   public Integer call() throws InterruptedException {
     boolean pairMode = pair.isPairModeRequested();

@@ -19,7 +19,11 @@ import java.util.Optional;
  * @param ca the trusted CA certificates; there can be several during a CA rotation
  */
 public record TlsFiles(Path certificate, Path key, Path ca) {
-  /** The maximum size of a certificate, key or CA file. */
+  /**
+   * The maximum size of a certificate, key or CA file.
+   *
+   * @hidden
+   */
   public static final int MAX_BYTES = 256 * 1024;
 
   /**
@@ -36,6 +40,8 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
   /**
    * Returns a hash that changes whenever one of the files changes. For an unreadable file, the
    * error message is hashed instead.
+   *
+   * @hidden
    */
   public String fingerprint() {
     MessageDigest digest = Checksums.sha256();
@@ -53,6 +59,8 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
   /**
    * Returns a warning if the private key is world-readable or its permissions cannot be checked, or
    * otherwise empty.
+   *
+   * @hidden
    */
   public Optional<String> exposure() {
     try {
@@ -69,7 +77,11 @@ public record TlsFiles(Path certificate, Path key, Path ca) {
     }
   }
 
-  /** Reads a file of at most {@link #MAX_BYTES}. */
+  /**
+   * Reads a file of at most {@link #MAX_BYTES}.
+   *
+   * @hidden
+   */
   public static byte[] read(Path file) throws IOException {
     if (Files.isDirectory(file)) {
       throw new IOException("the path is a directory, not a file");
