@@ -28,7 +28,7 @@ import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.NodeChangeListener;
 import io.ssyncd.source.settings.Reload;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -51,7 +51,7 @@ final class DaemonRunner {
 
   private final FilePermissionMonitor files;
   private final boolean setsProcessName;
-  private final NodeChange.Listener observer;
+  private final NodeChangeListener observer;
   private final CompletableFuture<Integer> exitCode = new CompletableFuture<>();
   private final UpstreamDrain drain = new UpstreamDrain();
   private volatile Settings settings;
@@ -74,7 +74,7 @@ final class DaemonRunner {
    * @param observer receives the member's state changes
    */
   static DaemonRunner forCdsTrainingRun(
-      Settings settings, FilePermissionMonitor permissionMonitor, NodeChange.Listener observer) {
+      Settings settings, FilePermissionMonitor permissionMonitor, NodeChangeListener observer) {
     return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ false, observer);
   }
 
@@ -82,7 +82,7 @@ final class DaemonRunner {
       Settings settings,
       FilePermissionMonitor files,
       boolean setsProcessName,
-      NodeChange.Listener observer) {
+      NodeChangeListener observer) {
     this.settings = settings;
     this.files = files;
     this.setsProcessName = setsProcessName;

@@ -20,7 +20,7 @@ import io.ssyncd.node.history.LogHistory;
 import io.ssyncd.node.internal.FollowedSinks;
 import io.ssyncd.node.internal.LeaderChange;
 import io.ssyncd.node.internal.LeadershipTransferDecision;
-import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.NodeChangeListener;
 import io.ssyncd.node.internal.PurgeReport;
 import io.ssyncd.node.internal.RecordImport;
 import io.ssyncd.node.internal.RestoreRefusedException;
@@ -95,7 +95,7 @@ public final class SyncNode implements AutoCloseable {
   private final CompletableFuture<String> haltReason = new CompletableFuture<>();
   private final AtomicBoolean startCalled = new AtomicBoolean();
   private final AtomicBoolean closeCalled = new AtomicBoolean();
-  private final List<NodeChange.Listener> listeners = new CopyOnWriteArrayList<>();
+  private final List<NodeChangeListener> listeners = new CopyOnWriteArrayList<>();
   private final List<StatusPart> statusParts = new CopyOnWriteArrayList<>();
 
   /**
@@ -232,7 +232,7 @@ public final class SyncNode implements AutoCloseable {
    *
    * @hidden
    */
-  public void onChange(NodeChange.Listener listener) {
+  public void onChange(NodeChangeListener listener) {
     listeners.add(listener);
   }
 

@@ -5,6 +5,7 @@ import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.NodeChangeListener;
 import io.ssyncd.node.internal.StatusPart;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.HostWarning;
@@ -32,7 +33,7 @@ import org.slf4j.LoggerFactory;
  * overflow the oldest run is dropped with a warning, because the newest state matters most.
  * Thread-safe.
  */
-public final class HookRunner implements NodeChange.Listener, StatusPart, AutoCloseable {
+public final class HookRunner implements NodeChangeListener, StatusPart, AutoCloseable {
   static final int MAX_QUEUED_RUNS = 64;
 
   /**

@@ -10,6 +10,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.NodeChangeListener;
 import io.ssyncd.node.internal.StatusPart;
 import io.ssyncd.node.warning.LegacyPairWarning;
 import io.ssyncd.session.RecentEntry;
@@ -43,7 +44,7 @@ import org.slf4j.LoggerFactory;
  * socket) and reports their status.
  */
 public final class LegacyCompatibilityServices
-    implements StatusPart, NodeChange.Listener, AutoCloseable {
+    implements StatusPart, NodeChangeListener, AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(LegacyCompatibilityServices.class);
 
   private final Settings settings;

@@ -41,14 +41,4 @@ public record NodeChange(
     /** A quorum has become reachable, for the first time or after an outage. */
     QUORUM_BACK
   }
-
-  /** Receives {@link NodeChange} events in order on the node's thread, and must not block. */
-  @FunctionalInterface
-  public interface Listener {
-    /**
-     * Called when the member gains or loses its quorum, or changes its {@link NodeState}, for
-     * example from follower to newly elected leader.
-     */
-    void changed(NodeChange change);
-  }
 }

@@ -14,6 +14,7 @@ import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.health.Health;
 import io.ssyncd.node.internal.LeaderChange;
 import io.ssyncd.node.internal.NodeChange;
+import io.ssyncd.node.internal.NodeChangeListener;
 import io.ssyncd.node.internal.StatusPart;
 import io.ssyncd.node.leader.Leadership;
 import io.ssyncd.node.members.MembershipMismatchCheck;
@@ -56,7 +57,7 @@ public final class ReportingPart implements Reporting {
   private final LeaderChangeHistory leaders;
   private final VipFlapDetector vipFlaps;
   private final GracePeriod quorumGracePeriod;
-  private final List<NodeChange.Listener> listeners;
+  private final List<NodeChangeListener> listeners;
   private volatile LastResult<List<LogMember>, Optional<Warning>> membershipMismatch;
   private volatile @Nullable Warning haltWarning;
   private @Nullable NodeState reportedState;
@@ -226,7 +227,7 @@ public final class ReportingPart implements Reporting {
             view.epoch(),
             current.leader(),
             current.quorum());
-    for (NodeChange.Listener listener : listeners) {
+    for (NodeChangeListener listener : listeners) {
       try {
         listener.changed(change);
       } catch (RuntimeException e) {
