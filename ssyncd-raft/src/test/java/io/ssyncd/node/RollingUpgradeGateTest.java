@@ -1,9 +1,11 @@
 package io.ssyncd.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.entry.Entry;
 import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.MemberStatusCodec;
 import io.ssyncd.node.members.RollingUpgradeGate;
@@ -20,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
@@ -28,10 +31,8 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests that a new entry format is written to the log only after every member can read it. */
 class RollingUpgradeGateTest {
 
-  /**
-   * An encoded member status message from a release that supports none of the newer record formats.
-   */
-  private static final byte[] OLDER_RELEASE_STATUS = {1, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 1};
+  /** A status message that reports no protocol level. */
+  private static final byte[] LEVEL_5_STATUS = {1, 1, 0, 8, 0, 0, 0, 0, 0, 0, 0, 1};
 
   @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
@@ -57,46 +58,44 @@ class RollingUpgradeGateTest {
   }
 
   @Test
-  void newLogFormatRequiresSupportFromEveryMemberIncludingWitnesses() throws Exception {
-    cluster = new TestCluster(time, directory, "a", "b", "c", "w");
-    start("a", "b", "c");
+  void idleClusterAdoptsALevelAsSoonAsEveryMemberReportsIt() throws Exception {
+    cluster = new TestCluster(time, directory, "a", "b", "c", "d", "w");
+    start("a", "b", "d");
+    cluster.log.log("c").publish(LEVEL_5_STATUS);
     cluster.electAndAwaitIngest("a");
-    awaitStatusMessage("b");
-    awaitStatusMessage("c");
-    RollingUpgradeGate gate = gate("a");
-    assertThat(gate.membersBlockingUpgrade(true)).as("no new format is needed yet").isEmpty();
-    assertThat(gate.mayPropose(Kind.CUSTOM)).as("the witness has not reported").isFalse();
-    assertThat(gate.membersBlockingUpgrade(true)).containsExactly("w");
-    assertThat(gate.membersBlockingUpgrade(false)).as("only the leader lists it").isEmpty();
+    time.assertHoldsFor(Duration.ofMinutes(2), () -> levelOn("a") == 5);
+    assertThat(cluster.node("b").status().awaited()).containsExactly("c", "w");
+
+    start("c");
+    time.assertHoldsFor(Duration.ofMinutes(2), () -> levelOn("a") == 5);
+    assertThat(cluster.node("a").status().awaited()).as("the silent witness").containsExactly("w");
 
     start("w");
-    time.awaitThat(() -> gate.mayPropose(Kind.CUSTOM));
-    cluster.log.isolate("b");
-    assertThat(gate.mayPropose(Kind.CUSTOM)).isTrue();
-    assertThat(gate.membersBlockingUpgrade(true)).isEmpty();
+    time.runFor(Duration.ofSeconds(2));
+    assertThat(List.of("a", "b", "c", "w"))
+        .allMatch(name -> levelOn(name) == ProtocolLevel.CURRENT);
+    assertThat(cluster.node("a").status().awaited()).isEmpty();
+    long index = cluster.node("a").status().commitIndex();
+    time.assertHoldsFor(
+        Duration.ofSeconds(10), () -> cluster.node("a").status().commitIndex() == index);
   }
 
   @Test
-  void storesPurgeTimesInSnapshotsOnlyAfterEveryMemberIsUpgraded() throws Exception {
+  void refusesAnEntryOfALevelThatAMemberLacks() throws Exception {
     cluster = new TestCluster(time, directory, "a", "b", "c");
     start("a", "b");
-    cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
+    cluster.log.log("c").publish(LEVEL_5_STATUS);
     cluster.electAndAwaitIngest("a");
-    SessionTable table = (SessionTable) cluster.node("a").table();
-    assertThat(
-            time.awaitDone(cluster.node("a").execute(new Entry.Operation.Clear(Kind.HTTP, null))))
-        .succeedsWithin(Duration.ZERO);
-    assertThat(table.forms()).isEmpty();
+    byte[] entry =
+        EntryCodec.withForm(
+            EntryCodec.encode(new Entry.Mark(UUID.randomUUID())), EntryCodec.EVICTIONS);
 
-    start("c");
-    time.awaitThat(() -> cluster.node("a").status().awaited().isEmpty());
-    assertThat(
-            time.awaitDone(
-                cluster.node("a").execute(new Entry.Operation.StartFeed(TestCluster.F1))))
-        .succeedsWithin(Duration.ZERO);
+    assertThatThrownBy(() -> gate("a").requireSupportedByAllMembers(entry))
+        .hasMessageEndingWith("Waiting for: c.");
+  }
 
-    assertThat(table.forms()).containsExactlyInAnyOrderElementsOf(EntryCodec.RULES);
-    assertThat(table.clearedOrPurgedAtMs(Scope.farm("f1"))).isPresent();
+  private int levelOn(String member) {
+    return gate(member).clusterLevel();
   }
 
   /** A member of 1.3.0 takes a peer without these codes and fields for an older release. */
@@ -125,9 +124,9 @@ class RollingUpgradeGateTest {
                       StatusMessages.READINESS,
                       StatusMessages.LAST_SERVED,
                       StatusMessages.STICK_CLOCK);
-              // LABELS, IDENTITY and CLEAR_OR_PURGE_TIMES.
+              // Its LABELS, IDENTITY and CLEAR_OR_PURGE_TIMES, and the record kinds.
               assertThat(MemberStatusCodec.decode(message).supportedFormats())
-                  .contains(1, 126, EntryCodec.CLEAR_OR_PURGE_TIMES);
+                  .contains(1, 126, 125, 3, 4, 5, 6, 127);
             });
   }
 
@@ -140,36 +139,20 @@ class RollingUpgradeGateTest {
             member,
             Duration.ZERO,
             NodeConfig.CLOCK_LIMIT);
-    return new RollingUpgradeGate(
-        time.runtime(), members, (SessionTable) cluster.node(member).table(), List.of());
+    return new RollingUpgradeGate(members, (SessionTable) cluster.node(member).table(), List.of());
   }
 
-  /** Only records of the new kind are delayed. Pound sessions are still replicated. */
   @Test
-  void recordsOfANewKindWaitUntilAllMembersAreUpgraded() throws Exception {
+  void everyKindIsReplicatedWhileAMemberHasNeverStarted() throws Exception {
     Feed feed = new Feed(Kind.CUSTOM, Feed.ALL_TABLES);
     cluster = new TestCluster(time, directory, "a", "b", "c");
-    cluster.feeds = List.of(TestCluster.F1, feed);
+    cluster.feeds = List.of(feed);
     start("a", "b");
-    cluster.log.log("c").publish(OLDER_RELEASE_STATUS);
     cluster.electAndAwaitIngest("a");
     OpaqueKey key = new OpaqueKey(new Scope(Kind.CUSTOM, "a/b"), Bytes.utf8("k"));
 
     cluster.endpoint("a", feed).putRecord(new OpaqueRecord(key, 1, Bytes.EMPTY));
-    cluster.farmEndpoint("a").putRecord(TestCluster.session("s", 1));
 
-    cluster.awaitSessionCount("b", 1);
-    assertThat(cluster.node("a").table().get(key)).isNull();
-    assertThat(cluster.node("a").status().awaited()).containsExactly("c");
-    assertThat(
-            time.awaitDone(cluster.node("a").execute(new Entry.Operation.Clear(Kind.CUSTOM, null))))
-        .failsWithin(Duration.ZERO)
-        .withThrowableThat()
-        .withMessageContaining("custom records")
-        .withMessageContaining("Waiting for: c");
-
-    start("c");
-    time.awaitThat(() -> cluster.node("c").table().get(key) != null);
-    assertThat(cluster.node("a").status().awaited()).isEmpty();
+    time.awaitThat(() -> cluster.node("b").table().get(key) != null);
   }
 }

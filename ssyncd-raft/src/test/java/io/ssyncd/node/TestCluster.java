@@ -181,7 +181,7 @@ public final class TestCluster implements AutoCloseable {
       MemberRuntime runtime, ReplicatedLog log, SessionTable table) {
     ClusterMemberView members =
         new ClusterMemberView(runtime, log, "a", Duration.ZERO, NodeConfig.CLOCK_LIMIT);
-    return new RollingUpgradeGate(runtime, members, table, List.of());
+    return new RollingUpgradeGate(members, table, List.of());
   }
 
   public NodeConfig config(String name) {

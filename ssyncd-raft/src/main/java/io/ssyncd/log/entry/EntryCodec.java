@@ -1,6 +1,7 @@
 package io.ssyncd.log.entry;
 
 import io.ssyncd.log.UnsupportedEntryException;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -84,16 +85,16 @@ public final class EntryCodec {
    * From the first entry with this form, snapshots and the state digest include the times of clear
    * and purge commands. The form does not change the entry's body.
    */
-  public static final int CLEAR_OR_PURGE_TIMES = 125;
+  public static final int CLEAR_OR_PURGE_TIMES = ProtocolLevel.formOf(ProtocolLevel.OLDEST_PEER);
 
   /**
    * From the first entry with this form, snapshots and the state digest include the time up to
    * which each table has evicted records. A batch needs this form to contain an eviction.
    */
-  public static final int EVICTIONS = 124;
+  public static final int EVICTIONS = ProtocolLevel.formOf(ProtocolLevel.EVICTIONS);
 
   /** The forms that add a rule to the state machine. A cluster adopts each as soon as it can. */
-  public static final List<Integer> RULES = List.of(EVICTIONS, CLEAR_OR_PURGE_TIMES);
+  public static final List<Integer> RULES = ProtocolLevel.FORMS;
 
   /**
    * The maximum size in bytes of an encoded entry. It must stay below the log storage's limit of

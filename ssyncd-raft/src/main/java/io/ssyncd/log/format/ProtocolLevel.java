@@ -1,5 +1,6 @@
 package io.ssyncd.log.format;
 
+import java.util.List;
 import java.util.Set;
 import java.util.stream.IntStream;
 
@@ -25,25 +26,28 @@ public final class ProtocolLevel {
   /** Forms of levels count downwards, between those of record kinds and those of services. */
   private static final int OLDEST_PEER_FORM = 125;
 
-  private ProtocolLevel() {}
+  /** The forms of the levels that a cluster of this release can be at. */
+  public static final List<Integer> FORMS =
+      IntStream.rangeClosed(OLDEST_PEER, CURRENT).mapToObj(ProtocolLevel::formOf).toList();
 
-  /** Returns the levels that a cluster of this release can be at, in ascending order. */
-  public static IntStream supported() {
-    return IntStream.rangeClosed(OLDEST_PEER, CURRENT);
-  }
+  private ProtocolLevel() {}
 
   /** Returns the code in a log entry's header that adopts the level. */
   public static int formOf(int level) {
     return OLDEST_PEER_FORM - (level - OLDEST_PEER);
   }
 
-  /** Returns whether the code adopts a level that this release supports. */
-  public static boolean isForm(int form) {
-    return form <= OLDEST_PEER_FORM && form >= formOf(CURRENT);
+  /** The inverse of {@link #formOf}. */
+  public static int ofForm(int form) {
+    return OLDEST_PEER + (OLDEST_PEER_FORM - form);
   }
 
   /** Returns the level of a cluster whose log has used these forms. */
   public static int ofCluster(Set<Integer> forms) {
-    return supported().filter(level -> forms.contains(formOf(level))).max().orElse(OLDEST_PEER);
+    int level = CURRENT;
+    while (level > OLDEST_PEER && !forms.contains(formOf(level))) {
+      level--;
+    }
+    return level;
   }
 }

@@ -64,7 +64,7 @@ public final class ClusterPart implements Cluster {
             config.name(),
             context.tuning().memberStatusMaxAge(),
             config.clockLimit());
-    gate = new RollingUpgradeGate(runtime, members, table, serviceCodes);
+    gate = new RollingUpgradeGate(members, table, serviceCodes);
     proposer = new Proposer(runtime, raft, table, gate, context.loop(), context.tuning());
     digests = new ReplicaConsistencyChecker(context, proposer, members, services::setOutvoted);
     warnings.addAll(Section.VIP, () -> members.keepalivedAgreement().warnings());
@@ -155,7 +155,7 @@ public final class ClusterPart implements Cluster {
 
   /** Call on the node thread. */
   public void checkConsistency(boolean leads) {
-    digests.tick(leads, context.raft().status().quorum());
+    digests.tick(leads, context.raft().status().quorum(), leads && gate.canRaiseLevel());
   }
 
   public void stopProposing() {

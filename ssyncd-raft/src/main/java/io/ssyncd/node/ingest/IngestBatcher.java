@@ -8,6 +8,7 @@ import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.entry.BatchBuilder;
 import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.NodeTuning;
 import io.ssyncd.node.base.Proposer;
@@ -214,7 +215,7 @@ public final class IngestBatcher {
   }
 
   private boolean mayEvict() {
-    return gate.mayProposeEntriesOfFormat(EntryCodec.EVICTIONS);
+    return gate.clusterLevel() >= ProtocolLevel.EVICTIONS;
   }
 
   /** Ends the pause between two batches, because a queue holds a full batch. Thread-safe. */

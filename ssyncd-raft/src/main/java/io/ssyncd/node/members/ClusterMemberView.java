@@ -437,14 +437,10 @@ public final class ClusterMemberView {
   }
 
   /**
-   * Returns the other members that have not confirmed support for a log entry format, including
-   * those that never reported.
+   * Returns the other members whose last status message matches. It is null if none was received.
    */
-  List<String> membersNotKnownToSupportLogFormat(int formatCode) {
-    return otherMemberNames(
-        known ->
-            known.statusMessage() == null
-                || !known.statusMessage().supportedFormats().contains(formatCode));
+  List<String> otherMembersWhose(Predicate<@Nullable MemberStatusMessage> filter) {
+    return otherMemberNames(known -> filter.test(known.statusMessage()));
   }
 
   /**

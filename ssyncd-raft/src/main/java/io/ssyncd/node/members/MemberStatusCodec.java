@@ -4,6 +4,7 @@ import static io.ssyncd.node.members.ReadinessCodec.putText;
 import static io.ssyncd.node.members.ReadinessCodec.readText;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
@@ -61,6 +62,9 @@ public final class MemberStatusCodec {
   private static final int PART = 16;
 
   private static final int RELEASE = 17;
+
+  /** The tag of the protocol level (u8), which release 1.3.0 does not send. */
+  private static final int PROTOCOL_LEVEL = 46;
 
   /** The tag of an empty field that is present if the replica has records. */
   private static final int HAS_RECORDS = 18;
@@ -130,6 +134,7 @@ public final class MemberStatusCodec {
     putFieldHeader(to, STATE, state.length).put(state);
     putFieldHeader(to, HOLDS_VIP, 1).put((byte) (message.holdsVip() ? 1 : 0));
     putFieldHeader(to, SERVED_ALONE, 1).put((byte) (message.servedWithoutQuorum() ? 1 : 0));
+    putFieldHeader(to, PROTOCOL_LEVEL, 1).put((byte) message.protocolLevel());
     putFieldHeader(to, STARTED, 8).putLong(message.startedMs());
     if (message.hasRecords()) {
       putFieldHeader(to, HAS_RECORDS, 0);
@@ -347,6 +352,7 @@ public final class MemberStatusCodec {
     VrrpReport vrrp = null;
     int vrrpPriority = 0;
     String release = null;
+    int level = ProtocolLevel.OLDEST_PEER;
     List<FaultReport.Fault> faults = new ArrayList<>();
     int faultCount = 0;
     boolean hasRecords = false;
@@ -393,6 +399,7 @@ public final class MemberStatusCodec {
         case VRRP -> vrrp = readVrrp(body);
         case VRRP_PRIORITY -> vrrpPriority = body.get() & 0xff;
         case RELEASE -> release = readText(body);
+        case PROTOCOL_LEVEL -> level = body.get() & 0xff;
         case FAULT_COUNT -> faultCount = body.getInt();
         case FAULT ->
             faults.add(
@@ -431,6 +438,7 @@ public final class MemberStatusCodec {
         new KeepalivedReport(
             keepalivedSummary, keepalivedUnchecked, keepalivedRunning, vrrp, vrrpPriority),
         release,
+        level,
         new FaultReport(faults, faultCount),
         hasRecords,
         lastServed,

@@ -1,5 +1,6 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
@@ -36,6 +37,7 @@ import org.jspecify.annotations.Nullable;
  *     such as a source NAT rule
  * @param keepalived what the member's keepalived has loaded
  * @param release the software version, such as {@code 2.0.0}; null if the jar has no manifest
+ * @param protocolLevel the highest {@link ProtocolLevel} that the member supports
  * @param hasRecords whether the member's replica has records
  * @param lastServedMs when the member last served successfully, in Unix milliseconds, or 0
  * @param activeActive null unless the member is active-active
@@ -59,6 +61,7 @@ public record MemberStatusMessage(
     Set<String> parts,
     KeepalivedReport keepalived,
     @Nullable String release,
+    int protocolLevel,
     FaultReport faults,
     boolean hasRecords,
     long lastServedMs,

@@ -191,8 +191,10 @@ public final class ReplicaConsistencyChecker {
   /**
    * Compares the digests that the members last reported, and periodically proposes a log entry that
    * makes all members compute a new digest. Call several times a second.
+   *
+   * @param raisesLevel whether that entry is needed now, because it also adopts a protocol level
    */
-  public void tick(boolean isLeader, boolean hasQuorum) {
+  public void tick(boolean isLeader, boolean hasQuorum, boolean raisesLevel) {
     long appliedIndex = table.appliedIndex();
     List<TableMark> marks = table.marks();
     updateOutvoted(appliedIndex, marks);
@@ -205,12 +207,12 @@ public final class ReplicaConsistencyChecker {
     // A follower steps in after two intervals, because a leader that has missed a change sees no
     // reason to compare. One that has missed the leader's request needs a digest of its own sooner.
     int intervals = isLeader || DigestComparison.hasDiverged(report, self) ? 1 : 2;
-    if (!hasQuorum
-        || proposing
-        || (runtime.nanoTime() - markedNanos) / intervals < interval.toNanos()) {
+    boolean due =
+        raisesLevel || (runtime.nanoTime() - markedNanos) / intervals >= interval.toNanos();
+    if (!hasQuorum || proposing || !due) {
       return;
     }
-    if (report.differs() || outvoted || hasStateChangedSinceLastDigest()) {
+    if (raisesLevel || report.differs() || outvoted || hasStateChangedSinceLastDigest()) {
       startComparison();
     } else if (!isLeader) {
       markedNanos = runtime.nanoTime();

@@ -2,72 +2,47 @@ package io.ssyncd.node.members;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.base.Proposer;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.state.SessionTable;
-import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
-import java.util.function.Function;
 
 /**
- * Prevents the leader from proposing log entries that another member cannot read. Thread-safe.
+ * Keeps entries that another member cannot read out of the log, and raises the cluster's {@link
+ * ProtocolLevel} once all members support a higher one. Thread-safe.
  *
- * <p>An entry format is allowed once every member has reported support for it, or if the replicated
- * state already uses it. The decision to allow a format is cached until a new leader takes over or
- * a snapshot is restored.
+ * <p>An entry's header lists its forms. Every member reads those of record kinds. The form of a
+ * level or a service is allowed if the log has used it before, or if every member reports it. A
+ * member that has never reported counts as the oldest possible one, without services.
  */
 public final class RollingUpgradeGate implements Proposer.EntryCompatibilityCheck {
   /**
-   * Release 1.3.0 writes Pound sessions with stable service IDs only while all members report this
-   * code. No log entry header carries it.
+   * Release 1.3.0 takes a member without these codes for an outdated one. They stand for stable
+   * service IDs in Pound sessions, the cluster's identity, and its own level. It also requires the
+   * codes of the record kinds.
    */
-  public static final int LABELS = 1;
+  private static final List<Integer> PROOF_OF_UPGRADE =
+      List.of(1, 126, ProtocolLevel.formOf(ProtocolLevel.OLDEST_PEER));
 
-  /** Likewise, release 1.3.0 gives the cluster an identity only if all members report this code. */
-  private static final int IDENTITY = 126;
-
-  /**
-   * How long the result "some member does not support this format" is cached. Without the cache, a
-   * bulk import would repeat the check for every session.
-   */
-  private static final Duration RECHECK_INTERVAL = Duration.ofMillis(200);
-
-  private final MemberRuntime runtime;
   private final ClusterMemberView members;
   private final SessionTable table;
   private final SortedSet<Integer> supportedFormats;
-  private final Map<Integer, CachedCompatibilityResult> cachedChecks = new HashMap<>();
-  private long epoch = -1;
-
-  /**
-   * The cached answer to whether log entries of one format may be proposed. Discarded when a new
-   * leader takes over or a snapshot is restored.
-   */
-  private record CachedCompatibilityResult(boolean proposalsAllowed, long checkedAtNanos) {}
 
   /**
    * @param services the codes of this member's cluster services, such as file sets and datasets
    */
   public RollingUpgradeGate(
-      MemberRuntime runtime,
-      ClusterMemberView members,
-      SessionTable table,
-      Collection<Integer> services) {
-    this.runtime = runtime;
+      ClusterMemberView members, SessionTable table, Collection<Integer> services) {
     this.members = members;
     this.table = table;
     SortedSet<Integer> formats = new TreeSet<>(services);
-    formats.add(LABELS);
-    formats.add(IDENTITY);
-    formats.addAll(EntryCodec.RULES);
+    formats.addAll(PROOF_OF_UPGRADE);
     for (Kind kind : Kind.values()) {
       if (!kind.isReadByAll()) {
         formats.add(kind.code());
@@ -76,60 +51,57 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     this.supportedFormats = Collections.unmodifiableSortedSet(formats);
   }
 
+  /** Returns the codes for this member's status message. */
   public SortedSet<Integer> supportedFormats() {
     return supportedFormats;
   }
 
-  /**
-   * Returns whether records of this kind may be proposed. Every member must run a release that can
-   * read them, unless the replicated state already uses this kind.
-   */
   public boolean mayPropose(Kind kind) {
-    return kind.isReadByAll() || mayProposeEntriesOfFormat(kind.code());
+    return true;
   }
 
-  public synchronized boolean mayProposeEntriesOfFormat(int formatCode) {
-    long now = table.epoch();
-    if (now != epoch) {
-      epoch = now;
-      cachedChecks.clear();
-    }
-    long at = runtime.nanoTime();
-    CachedCompatibilityResult before = cachedChecks.get(formatCode);
-    if (before != null
-        && (before.proposalsAllowed()
-            || at - before.checkedAtNanos() < RECHECK_INTERVAL.toNanos())) {
-      return before.proposalsAllowed();
-    }
-    boolean open =
-        members.membersNotKnownToSupportLogFormat(formatCode).isEmpty()
-            || table.forms().contains(formatCode);
-    cachedChecks.put(formatCode, new CachedCompatibilityResult(open, at));
-    return open;
+  /** Returns the level that the cluster has adopted, as far as this member has applied the log. */
+  public int clusterLevel() {
+    return ProtocolLevel.ofCluster(table.forms());
+  }
+
+  /** Returns whether all members support a level above the cluster's. */
+  public boolean canRaiseLevel() {
+    int next = clusterLevel() + 1;
+    return next <= ProtocolLevel.CURRENT && membersBelow(next).isEmpty();
   }
 
   /**
-   * Checks that every member supports the formats that an entry uses.
-   *
-   * @throws LogUnavailableException if a member might halt because it cannot read the entry
+   * Returns the members that keep the cluster below this release's level, or that cannot follow it
+   * at that level.
    */
+  public List<String> membersBlockingUpgrade() {
+    boolean adopted = clusterLevel() == ProtocolLevel.CURRENT;
+    return members.otherMembersWhose(
+        status -> status == null ? !adopted : status.protocolLevel() < ProtocolLevel.CURRENT);
+  }
+
   @Override
   public void requireSupportedByAllMembers(byte[] entry) throws LogUnavailableException {
-    for (int formatCode : EntryCodec.forms(entry)) {
-      if (!mayProposeEntriesOfFormat(formatCode)) {
-        String why =
-            Kind.isCode(formatCode)
-                ? Kind.ofCode(formatCode).word()
-                    + " records cannot be replicated until every member supports them"
-                : "This operation requires every member to run this release"
-                    + (formatCode < EntryCodec.FIRST_SERVICE
-                        ? ""
-                        : ". For file sets and datasets, every ssyncd.conf also needs a files or"
-                            + " data section");
+    for (int form : EntryCodec.forms(entry)) {
+      if (Kind.isCode(form) || table.forms().contains(form)) {
+        continue;
+      }
+      boolean isService = form >= EntryCodec.FIRST_SERVICE;
+      List<String> lacking =
+          isService
+              ? members.otherMembersWhose(
+                  status -> status == null || !status.supportedFormats().contains(form))
+              : membersBelow(ProtocolLevel.ofForm(form));
+      if (!lacking.isEmpty()) {
         throw new LogUnavailableException(
-            why
+            "This operation requires every member to run this release"
+                + (isService
+                    ? ". For file sets and datasets, every ssyncd.conf also needs a files or data"
+                        + " section"
+                    : "")
                 + ". Waiting for: "
-                + String.join(", ", members.membersNotKnownToSupportLogFormat(formatCode))
+                + String.join(", ", lacking)
                 + ".");
       }
     }
@@ -139,43 +111,16 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
   public byte[] withNewFormats(byte[] entry) {
     Set<Integer> adopted = table.forms();
     byte[] extended = entry;
-    for (int form : EntryCodec.RULES) {
-      if (!adopted.contains(form) && members.membersNotKnownToSupportLogFormat(form).isEmpty()) {
+    for (int form : ProtocolLevel.FORMS) {
+      if (!adopted.contains(form) && membersBelow(ProtocolLevel.ofForm(form)).isEmpty()) {
         extended = EntryCodec.withForm(extended, form);
       }
     }
     return extended;
   }
 
-  /**
-   * Returns the members that block a new log entry format, for the status output:
-   *
-   * <ul>
-   *   <li>A member that lacks a format is always listed.
-   *   <li>A member that has sent no status message is listed only if this member leads and has
-   *       tried to use the format.
-   * </ul>
-   *
-   * <p>Services such as file sets report their own version mismatches, so their formats are not
-   * checked here.
-   */
-  public List<String> membersBlockingUpgrade(boolean isLeader) {
-    Function<Integer, List<String>> blockingMembers =
-        formatCode ->
-            !isLeader
-                    || !isEntryFormatNeededByLeader(formatCode)
-                    || mayProposeEntriesOfFormat(formatCode)
-                ? members.membersLackingSupportForLogFormat(formatCode)
-                : members.membersNotKnownToSupportLogFormat(formatCode);
-    return supportedFormats.headSet(EntryCodec.FIRST_SERVICE).stream()
-        .map(blockingMembers)
-        .flatMap(List::stream)
-        .distinct()
-        .sorted()
-        .toList();
-  }
-
-  private synchronized boolean isEntryFormatNeededByLeader(int formatCode) {
-    return cachedChecks.containsKey(formatCode);
+  private List<String> membersBelow(int level) {
+    return members.otherMembersWhose(
+        status -> (status == null ? ProtocolLevel.OLDEST_PEER : status.protocolLevel()) < level);
   }
 }

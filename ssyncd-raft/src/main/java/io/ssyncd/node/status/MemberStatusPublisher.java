@@ -2,6 +2,7 @@ package io.ssyncd.node.status;
 
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.collect.Lists;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Readiness;
@@ -114,6 +115,7 @@ final class MemberStatusPublisher {
             availableHostFeatures(),
             cluster.vipMonitor().keepalivedReport(),
             RELEASE,
+            ProtocolLevel.CURRENT,
             registry.faultReport(),
             leadership.localFacts().hasRecords(),
             health.servingRecord().lastServedMs(),
@@ -162,6 +164,7 @@ final class MemberStatusPublisher {
             message.parts(),
             message.keepalived(),
             RELEASE,
+            ProtocolLevel.CURRENT,
             registry.faultReport(),
             message.hasRecords(),
             message.lastServedMs(),

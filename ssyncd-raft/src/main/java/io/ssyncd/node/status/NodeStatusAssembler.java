@@ -80,7 +80,7 @@ record NodeStatusAssembler(
         buildFeedStatuses(),
         buildQueueStatuses(),
         List.copyOf(warnings),
-        cluster.gate().membersBlockingUpgrade(view.leads()),
+        cluster.gate().membersBlockingUpgrade(),
         health.probeStatuses());
   }
 

@@ -3,6 +3,7 @@ package io.ssyncd.node.members;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Warning;
@@ -52,6 +53,7 @@ class FaultReportTest {
             Set.of(),
             KeepalivedReport.NONE,
             null,
+            ProtocolLevel.CURRENT,
             FaultReport.of(FaultReport.faultsAmong(raisedBy("lb2", warnings))),
             false,
             0,

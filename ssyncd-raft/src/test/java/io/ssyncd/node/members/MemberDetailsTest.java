@@ -3,6 +3,7 @@ package io.ssyncd.node.members;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Role;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.log.internal.ClockOffset;
 import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.MemberReadiness;
@@ -40,6 +41,7 @@ class MemberDetailsTest {
             Set.of(),
             KeepalivedReport.NONE,
             "1.1.0",
+            ProtocolLevel.CURRENT,
             FaultReport.NONE,
             /* hasRecords= */ false,
             /* lastServedMs= */ 0,

@@ -40,7 +40,7 @@ class MemberStatusCodecTest {
         configurations,
         farms,
         sampleDigest(farms),
-        Set.of(RollingUpgradeGate.LABELS, 127),
+        Set.of(1, 127),
         new TreeMap<>(Map.of("f1", Bytes.of((byte) 1, (byte) -1), "f2", Bytes.EMPTY)),
         new TreeMap<>(Map.of(200, Bytes.utf8("its own"))));
   }
@@ -148,11 +148,9 @@ class MemberStatusCodecTest {
   @Test
   void decodesTheRecordFormatsThatAMemberSupports() {
     byte[] labels = {1, 12, 0, 1, 1};
-    assertThat(MemberStatusCodec.decode(labels).supportedFormats())
-        .containsExactly(RollingUpgradeGate.LABELS);
+    assertThat(MemberStatusCodec.decode(labels).supportedFormats()).containsExactly(1);
     byte[] more = {1, 12, 0, 3, 7, 1, (byte) 200};
-    assertThat(MemberStatusCodec.decode(more).supportedFormats())
-        .containsExactly(RollingUpgradeGate.LABELS, 7, 200);
+    assertThat(MemberStatusCodec.decode(more).supportedFormats()).containsExactly(1, 7, 200);
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.ssyncd.node.members;
 
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.vip.KeepalivedReport;
@@ -66,6 +67,7 @@ public final class StatusMessages {
         Set.of(),
         KeepalivedReport.NONE,
         null,
+        ProtocolLevel.OLDEST_PEER,
         FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ 0,

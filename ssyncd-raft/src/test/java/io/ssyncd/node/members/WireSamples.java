@@ -10,6 +10,7 @@ import io.ssyncd.log.entry.Entry;
 import io.ssyncd.log.entry.Entry.Operation;
 import io.ssyncd.log.entry.Entry.RestoreStep;
 import io.ssyncd.log.entry.EntryCodec;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.Readiness;
@@ -251,6 +252,7 @@ public final class WireSamples {
         Set.of(),
         new KeepalivedReport("summary", null, /* running= */ true, vrrp, 0),
         "1.3.0",
+        ProtocolLevel.OLDEST_PEER,
         FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ 0,
@@ -278,6 +280,7 @@ public final class WireSamples {
         Set.of(),
         new KeepalivedReport("summary", "unchecked", /* running= */ true),
         "1.2.0",
+        ProtocolLevel.OLDEST_PEER,
         new FaultReport(List.of(new FaultReport.Fault("not-ready", "lb2", "haproxy", "text")), 3),
         /* hasRecords= */ true,
         AT_MS - 1,
@@ -310,6 +313,7 @@ public final class WireSamples {
         Set.of("source NAT"),
         KeepalivedReport.NONE,
         "1.1.0",
+        ProtocolLevel.OLDEST_PEER,
         FaultReport.NONE,
         /* hasRecords= */ false,
         /* lastServedMs= */ 0,
