@@ -2,7 +2,6 @@ package io.ssyncd.data.stream;
 
 import io.ssyncd.data.DatasetException;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.net.HostLookup;
 import io.ssyncd.log.net.SourceAddress;
 import io.ssyncd.log.tls.internal.MemberName;
 import io.ssyncd.node.ClusterLink;
@@ -134,7 +133,7 @@ public final class DataPort {
           String host =
               link.host(member)
                   .orElseThrow(() -> new IOException(member + " is not a member of the cluster"));
-          InetAddress target = HostLookup.resolve(host).get(0);
+          InetAddress target = InetAddress.getByName(host);
           return new DataClient.Route(
               sourceAddressFor(link, target), new InetSocketAddress(target, itsPort.getAsInt()));
         },
@@ -194,7 +193,7 @@ public final class DataPort {
   }
 
   private InetAddress listenAddress() throws UnknownHostException {
-    return HostLookup.resolve(logConfig.listenAddress().host()).get(0);
+    return InetAddress.getByName(logConfig.listenAddress().host());
   }
 
   private DataTls tls() throws DatasetException {
@@ -217,7 +216,7 @@ public final class DataPort {
 
   private static List<InetAddress> resolveOrEmpty(String host) {
     try {
-      return HostLookup.resolve(host);
+      return List.of(InetAddress.getAllByName(host));
     } catch (UnknownHostException e) {
       log.debug("Cannot resolve the host name {}.", host, e);
       return List.of();
