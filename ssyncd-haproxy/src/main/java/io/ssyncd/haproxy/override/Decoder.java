@@ -1,4 +1,6 @@
 package io.ssyncd.haproxy.override;
+import java.util.Arrays;
+import io.ssyncd.log.atomix.codec.FieldReader;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -8,23 +10,23 @@ import java.util.function.Supplier;
 
 /** Reads what {@link Encoder} wrote. Malformed input causes an {@link IllegalArgumentException}. */
 final class Decoder {
-  private final ByteBuffer buffer;
+  private final FieldReader in;
 
   Decoder(byte[] bytes) {
-    this(bytes, bytes.length);
+    in = new FieldReader("the data", bytes, Integer.MAX_VALUE);
   }
 
   Decoder(byte[] bytes, int length) {
-    buffer = ByteBuffer.wrap(bytes, 0, length);
+    this(Arrays.copyOf(bytes, length));
   }
 
   /** Later releases append fields to the state files, which earlier ones ignore. */
   boolean hasRemaining() {
-    return buffer.hasRemaining();
+    return in.hasRemaining();
   }
 
   int getByte() {
-    return require(1).get();
+    return (byte) in.readU8();
   }
 
   boolean getBoolean() {
@@ -32,19 +34,19 @@ final class Decoder {
   }
 
   int getInt() {
-    return require(Integer.BYTES).getInt();
+    return in.readI32();
   }
 
   long getLong() {
-    return require(Long.BYTES).getLong();
+    return in.readI64();
   }
 
   String getText() {
-    return new String(getBytes(), StandardCharsets.ISO_8859_1);
+    return new String(in.readBytes(getInt()), StandardCharsets.ISO_8859_1);
   }
 
   String getName() {
-    return new String(getBytes(), StandardCharsets.UTF_8);
+    return new String(in.readBytes(getInt()), StandardCharsets.UTF_8);
   }
 
   <T> List<T> getAll(Supplier<T> getItem) {
@@ -58,20 +60,5 @@ final class Decoder {
     for (int left = getInt(); left > 0; left--) {
       readItem.run();
     }
-  }
-
-  private byte[] getBytes() {
-    int length = getInt();
-    ByteBuffer from = require(length);
-    byte[] bytes = new byte[length];
-    from.get(bytes);
-    return bytes;
-  }
-
-  private ByteBuffer require(int bytes) {
-    if (bytes < 0 || bytes > buffer.remaining()) {
-      throw new IllegalArgumentException("a field is truncated");
-    }
-    return buffer;
   }
 }

@@ -1,4 +1,5 @@
 package io.ssyncd.haproxy.override;
+import io.ssyncd.log.atomix.codec.FieldWriter;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -11,10 +12,10 @@ import java.util.function.Consumer;
  * list starts with its length as {@code u32}. {@link Decoder} reads them.
  */
 final class Encoder {
-  private ByteBuffer buffer = ByteBuffer.allocate(128);
+  private final FieldWriter out = new FieldWriter();
 
   Encoder putByte(int value) {
-    reserve(1).put((byte) value);
+    out.writeU8(value);
     return this;
   }
 
@@ -23,12 +24,12 @@ final class Encoder {
   }
 
   Encoder putInt(int value) {
-    reserve(Integer.BYTES).putInt(value);
+    out.writeI32(value);
     return this;
   }
 
   Encoder putLong(long value) {
-    reserve(Long.BYTES).putLong(value);
+    out.writeI64(value);
     return this;
   }
 
@@ -49,18 +50,11 @@ final class Encoder {
   }
 
   private Encoder putBytes(byte[] bytes) {
-    putInt(bytes.length).reserve(bytes.length).put(bytes);
+    out.writeI32(bytes.length).writeBytes(bytes);
     return this;
   }
 
-  private ByteBuffer reserve(int bytes) {
-    if (buffer.remaining() < bytes) {
-      buffer = ByteBuffer.allocate(2 * buffer.capacity() + bytes).put(buffer.flip());
-    }
-    return buffer;
-  }
-
   byte[] toArray() {
-    return Arrays.copyOf(buffer.array(), buffer.position());
+    return out.toByteArray();
   }
 }

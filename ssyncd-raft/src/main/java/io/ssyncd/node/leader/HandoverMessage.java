@@ -1,4 +1,6 @@
 package io.ssyncd.node.leader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.atomix.codec.FieldReader;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -15,22 +17,20 @@ import org.jspecify.annotations.Nullable;
 final class HandoverMessage {
   private static final int MAX_FIELD_CHARS = 2_000;
 
-  private final ByteBuffer in;
+  private final FieldReader in;
 
   HandoverMessage(byte[] message) {
-    this.in = ByteBuffer.wrap(message).position(1);
+    this.in = new FieldReader("the handover message", message, Integer.MAX_VALUE);
+    int unusedTag = in.readU8();
   }
 
   /** A null field is sent as empty text. */
   static byte[] encode(byte tag, @Nullable Object... fields) {
-    ByteArrayOutputStream out = new ByteArrayOutputStream();
-    out.write(tag);
+    FieldWriter out = new FieldWriter().writeU8(tag);
     for (Object field : fields) {
       String text = Objects.toString(field, "");
       byte[] bytes = text.substring(0, Math.min(text.length(), MAX_FIELD_CHARS)).getBytes(UTF_8);
-      out.write(bytes.length >> 8);
-      out.write(bytes.length);
-      out.writeBytes(bytes);
+      out.writeU16(bytes.length).writeBytes(bytes);
     }
     return out.toByteArray();
   }
@@ -40,9 +40,7 @@ final class HandoverMessage {
   }
 
   String text() {
-    byte[] bytes = new byte[Short.toUnsignedInt(in.getShort())];
-    in.get(bytes);
-    return new String(bytes, UTF_8);
+    return in.readString(in.readU16());
   }
 
   @Nullable String textOrNull() {

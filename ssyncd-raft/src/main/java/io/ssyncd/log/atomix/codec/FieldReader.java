@@ -47,6 +47,10 @@ public final class FieldReader {
     return requireRemainingBytes(Short.BYTES).getShort() & 0xffff;
   }
 
+  public int readI32() {
+    return requireRemainingBytes(Integer.BYTES).getInt();
+  }
+
   public long readI64() {
     return requireRemainingBytes(Long.BYTES).getLong();
   }
@@ -64,7 +68,7 @@ public final class FieldReader {
     return enumConstants[ordinal];
   }
 
-  byte[] readBytes(int length) {
+  public byte[] readBytes(int length) {
     ByteBuffer next = requireRemainingBytes(length);
     byte[] bytes = new byte[length];
     next.get(bytes);
@@ -99,6 +103,10 @@ public final class FieldReader {
     return members;
   }
 
+  public boolean hasRemaining() {
+    return buffer.hasRemaining();
+  }
+
   public void requireNoTrailingBytes() {
     if (buffer.hasRemaining()) {
       throw malformedException("has " + buffer.remaining() + " unexpected trailing bytes");
@@ -106,7 +114,7 @@ public final class FieldReader {
   }
 
   private ByteBuffer requireRemainingBytes(int length) {
-    if (length > buffer.remaining()) {
+    if (length < 0 || length > buffer.remaining()) {
       throw malformedException("is truncated after " + buffer.limit() + " bytes");
     }
     return buffer;

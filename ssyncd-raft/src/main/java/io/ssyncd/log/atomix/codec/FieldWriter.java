@@ -27,6 +27,10 @@ public final class FieldWriter {
     return writeU8(value >> 8).writeU8(value);
   }
 
+  public FieldWriter writeI32(int value) {
+    return writeU16(value >> 16).writeU16(value);
+  }
+
   public FieldWriter writeI64(long value) {
     return writeBytes(ByteBuffer.allocate(Long.BYTES).putLong(value).array());
   }
