@@ -7,7 +7,11 @@ import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
 
 /** Generates docs/reference/configuration.md, and holds the text it shares with ssyncd.conf(5). */
 public final class ConfigurationPage {
@@ -19,10 +23,10 @@ public final class ConfigurationPage {
 
   static final List<String> INTRODUCTION =
       List.of(
-          "The daemon reads /etc/ssyncd/ssyncd.conf. The format is HOCON, a superset of JSON. All"
-              + " keys go inside the section `ssyncd`, and an unknown key is an error. The file is"
-              + " normally identical on all members, except for the key `node`, which names the"
-              + " local member.",
+          "The daemon reads /etc/ssyncd/ssyncd.conf. The format is HOCON, a superset of JSON, in"
+              + " UTF-8. All keys go inside the section `ssyncd`, and an unknown key is an error."
+              + " The file is normally identical on all members, except for the key `node`, which"
+              + " names the local member.",
           "`ssyncd --check` validates the file and reports each error with its line and key."
               + " `ssyncdctl reload` applies changes to the running daemon, and lists the changed"
               + " keys that need a restart. Adding or removing a file set needs a restart, and so"
@@ -70,7 +74,55 @@ public final class ConfigurationPage {
       }
       """;
 
+  static final String TUNING_TITLE = "Tuning keys";
+
+  static final String TUNING_INTRODUCTION =
+      "Few sites need these keys. Keep their defaults unless a warning or a guide names one.";
+
+  static final Set<String> TUNING_KEYS =
+      Set.of(
+          "cluster.digest-interval",
+          "cluster.commit-interval",
+          "cluster.clock-limit",
+          "http.dump-quiet",
+          "http.thinning.least",
+          "http.thinning.fraction",
+          "http.materialise-interval",
+          "recent.proc-dir",
+          "recent.scratch-table",
+          "recent.materialise-interval",
+          "nft.refresh-percent",
+          "nft.materialise-interval",
+          "haproxy.refresh-percent",
+          "haproxy.materialise-interval",
+          "data.keep.seconds",
+          "data.streams",
+          "directories.sets.NAME.big-file",
+          "directories.sets.NAME.big-settle",
+          "hooks.elected",
+          "hooks.caught-up",
+          "hooks.writing",
+          "hooks.verified",
+          "hooks.ingesting");
+
   private ConfigurationPage() {}
+
+  /** Returns the settings by the title of their section. The tuning keys come last. */
+  static Map<String, List<SettingGroup.Entry>> sections() {
+    Map<String, List<SettingGroup.Entry>> sections = new LinkedHashMap<>();
+    List<SettingGroup.Entry> tuning = new ArrayList<>();
+    for (SettingGroup.Entry entry : SettingCatalog.all()) {
+      if (TUNING_KEYS.contains(entry.path())) {
+        tuning.add(entry);
+      } else {
+        sections
+            .computeIfAbsent(entry.topLevelSectionName(), unused -> new ArrayList<>())
+            .add(entry);
+      }
+    }
+    sections.put(TUNING_TITLE, tuning);
+    return sections;
+  }
 
   /** Writes the configuration reference to the file given as the only argument. */
   public static void main(String[] args) throws IOException {
@@ -89,15 +141,18 @@ public final class ConfigurationPage {
     INTRODUCTION.forEach(paragraph -> page.append(paragraph).append("\n\n"));
     page.append("## Example\n\n").append(EXAMPLE_TITLE).append("\n\n```hocon\n");
     page.append(EXAMPLE).append("```\n");
-    String section = null;
-    for (SettingGroup.Entry entry : SettingCatalog.all()) {
-      if (!entry.topLevelSectionName().equals(section)) {
-        section = entry.topLevelSectionName();
-        page.append("\n## ")
-            .append(section.isEmpty() ? "Top-level keys" : section)
-            .append("\n\n| key | type | default | applied by | description |\n")
-            .append("|---|---|---|---|---|\n");
-      }
+    sections().forEach((title, entries) -> appendSection(page, title, entries));
+    return page.toString();
+  }
+
+  private static void appendSection(
+      StringBuilder page, String title, List<SettingGroup.Entry> entries) {
+    page.append("\n## ")
+        .append(title.isEmpty() ? "Top-level keys" : title)
+        .append(title.equals(TUNING_TITLE) ? "\n\n" + TUNING_INTRODUCTION : "")
+        .append("\n\n| key | type | default | applied by | description |\n")
+        .append("|---|---|---|---|---|\n");
+    for (SettingGroup.Entry entry : entries) {
       String row =
           String.join(
               " | ",
@@ -108,7 +163,6 @@ public final class ConfigurationPage {
               escapeMarkdown(entry.helpText()));
       page.append("| ").append(row).append(" |\n");
     }
-    return page.toString();
   }
 
   private static String describeDefault(Setting<?> setting) {

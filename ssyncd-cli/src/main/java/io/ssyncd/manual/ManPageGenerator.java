@@ -1,7 +1,6 @@
 package io.ssyncd.manual;
 
 import io.ssyncd.cli.Version;
-import io.ssyncd.daemon.settings.internal.SettingCatalog;
 import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.SettingGroup;
 import java.io.IOException;
@@ -161,20 +160,19 @@ public final class ManPageGenerator {
     page.appendSectionHeading("EXAMPLE").appendText(ConfigurationPage.EXAMPLE_TITLE);
     page.appendPreformattedBlock(ConfigurationPage.EXAMPLE.lines().toList());
     page.appendSectionHeading("KEYS");
-    String before = "";
-    for (SettingGroup.Entry entry : SettingCatalog.all()) {
-      String group = entry.topLevelSectionName();
-      if (!group.equals(before)) {
-        page.appendSubsectionHeading(group);
-        before = group;
+    for (var section : ConfigurationPage.sections().entrySet()) {
+      if (!section.getKey().isEmpty()) {
+        page.appendSubsectionHeading(section.getKey());
       }
-      page.appendDefinitionTerm(entry.path())
-          .appendText(entry.helpText())
-          .appendIndentedParagraph(entry.setting().describeTypeAndDefault());
-      page.appendText(
-          entry.reload() != Reload.NONE
-              ? "Applied by ssyncdctl reload."
-              : "A change needs a restart.");
+      for (SettingGroup.Entry entry : section.getValue()) {
+        page.appendDefinitionTerm(entry.path())
+            .appendText(entry.helpText())
+            .appendIndentedParagraph(entry.setting().describeTypeAndDefault());
+        page.appendText(
+            entry.reload() != Reload.NONE
+                ? "Applied by ssyncdctl reload."
+                : "A change needs a restart.");
+      }
     }
     page.appendSectionHeading("FILES")
         .appendDefinitionTerm("/etc/ssyncd/ssyncd.conf")

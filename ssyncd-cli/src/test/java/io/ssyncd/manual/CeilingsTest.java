@@ -6,7 +6,10 @@ import io.ssyncd.daemon.settings.internal.SettingCatalog;
 import io.ssyncd.node.warning.WarningCatalogue;
 import org.junit.jupiter.api.Test;
 
-/** Limits the settings and warning codes for all of release 2.0.0, so that new ones replace old ones. */
+/**
+ * Limits the settings and warning codes for all of release 2.0.0, so that new ones replace old
+ * ones.
+ */
 class CeilingsTest {
   @Test
   void hasAtMost160Settings() {

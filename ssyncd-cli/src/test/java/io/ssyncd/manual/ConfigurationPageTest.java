@@ -18,6 +18,12 @@ class ConfigurationPageTest {
   }
 
   @Test
+  void everyTuningKeyIsASetting() {
+    assertThat(ConfigurationPage.sections().get(ConfigurationPage.TUNING_TITLE))
+        .hasSameSizeAs(ConfigurationPage.TUNING_KEYS);
+  }
+
+  @Test
   void exampleInConfigurationReferenceIsValid() throws Exception {
     // The example's certificates do not exist on the build host.
     String withoutTls =

@@ -1,10 +1,9 @@
 package io.ssyncd.haproxy.override;
-import java.util.Arrays;
-import io.ssyncd.log.atomix.codec.FieldReader;
 
-import java.nio.ByteBuffer;
+import io.ssyncd.log.atomix.codec.FieldReader;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Supplier;
 

@@ -1,9 +1,7 @@
 package io.ssyncd.haproxy.override;
-import io.ssyncd.log.atomix.codec.FieldWriter;
 
-import java.nio.ByteBuffer;
+import io.ssyncd.log.atomix.codec.FieldWriter;
 import java.nio.charset.StandardCharsets;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.function.Consumer;
 

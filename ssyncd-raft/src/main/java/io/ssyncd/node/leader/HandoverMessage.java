@@ -1,11 +1,9 @@
 package io.ssyncd.node.leader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
-import io.ssyncd.log.atomix.codec.FieldReader;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.io.ByteArrayOutputStream;
-import java.nio.ByteBuffer;
+import io.ssyncd.log.atomix.codec.FieldReader;
+import io.ssyncd.log.atomix.codec.FieldWriter;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 

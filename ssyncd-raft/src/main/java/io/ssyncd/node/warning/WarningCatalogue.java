@@ -9,7 +9,8 @@ import java.util.stream.Stream;
 
 /**
  * Every warning that ssyncd reports, with its severity, privacy, advice and fields. The code of an
- * entry is its name in lower case with hyphens. Removing a released code needs an upgrade step in the changelog.
+ * entry is its name in lower case with hyphens. Removing a released code needs an upgrade step in
+ * the changelog.
  *
  * <p>To add a warning, add an entry to the enum of its area, and create its instances with {@link
  * WarningType#createWarning}. If its advice depends on a field, override {@link

@@ -13,7 +13,8 @@ import java.util.stream.Collectors;
  * @param names the text of each code span, such as {@code a.key} or {@code a.key = value}
  */
 public record UpgradeSteps(Set<String> names) {
-  private static final Pattern SECTION = Pattern.compile("(?ms)^### Upgrade steps$(.*?)(?=^##|\\z)");
+  private static final Pattern SECTION =
+      Pattern.compile("(?ms)^### Upgrade steps$(.*?)(?=^##|\\z)");
   private static final Pattern CODE_SPAN = Pattern.compile("`([^`\\n]+)`");
 
   /** Reads the steps of all releases after 1.3.0. The working directory must be a module's. */

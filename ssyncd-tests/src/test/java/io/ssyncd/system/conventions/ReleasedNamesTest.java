@@ -1,19 +1,18 @@
 package io.ssyncd.system.conventions;
-import org.junit.jupiter.api.Test;
-import io.ssyncd.testkit.release.UpgradeSteps;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.system.storage.ReleasedDataArchive;
+import io.ssyncd.testkit.release.UpgradeSteps;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.api.Test;
 
 /**
- * Scripts and alert rules still find the names that a release documented. Additions are allowed. A warning code may go if the upgrade steps name it.
+ * Scripts and alert rules still find the names that a release documented. Additions are allowed. A
+ * warning code may go if the upgrade steps name it.
  */
 class ReleasedNamesTest {
   @Test

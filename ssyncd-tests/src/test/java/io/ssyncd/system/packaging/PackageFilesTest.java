@@ -9,10 +9,13 @@ import java.nio.file.FileSystems;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.PathMatcher;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import java.util.zip.ZipEntry;
+import java.util.zip.ZipFile;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -114,6 +117,28 @@ class PackageFilesTest {
     String lua = "deploy/examples/ssyncd-wait.lua";
     assertThat(DebianPackage.fromCurrentBuild("ssyncd").readFile(DOC + "ssyncd/" + lua))
         .isEqualTo(Files.readString(Path.of("..", lua)));
+  }
+
+  @Test
+  void bundlesNativeCodeOnlyForLinux() throws IOException {
+    List<String> libraries = new ArrayList<>();
+    Path lib = DebianPackage.fromCurrentBuild("ssyncd").tree().resolve("usr/share/ssyncd/lib");
+    try (var jars = Files.newDirectoryStream(lib, "*.jar")) {
+      for (Path jar : jars) {
+        try (ZipFile zip = new ZipFile(jar.toFile())) {
+          zip.stream()
+              .map(ZipEntry::getName)
+              .filter(name -> name.matches(".*\\.(so|dll|dylib|jnilib|a)"))
+              .forEach(libraries::add);
+        }
+      }
+    }
+    assertThat(libraries)
+        .allMatch(name -> name.matches("(?i).*linux.*"))
+        .contains(
+            "jni/s390x-Linux/libjffi-1.2.so",
+            "org/sqlite/native/Linux/aarch64/libsqlitejdbc.so",
+            "META-INF/native/libconscrypt_openjdk_jni-linux-aarch_64.so");
   }
 
   @Test

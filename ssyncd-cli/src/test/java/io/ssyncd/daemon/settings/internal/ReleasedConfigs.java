@@ -1,18 +1,18 @@
 package io.ssyncd.daemon.settings.internal;
-import java.util.stream.IntStream;
-import com.typesafe.config.parser.ConfigDocumentFactory;
-import com.typesafe.config.parser.ConfigDocument;
-import com.typesafe.config.ConfigUtil;
-import com.typesafe.config.ConfigFactory;
-import io.ssyncd.testkit.release.UpgradeSteps;
 
+import com.typesafe.config.ConfigFactory;
+import com.typesafe.config.ConfigUtil;
+import com.typesafe.config.parser.ConfigDocument;
+import com.typesafe.config.parser.ConfigDocumentFactory;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.tls.Authority;
+import io.ssyncd.testkit.release.UpgradeSteps;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
