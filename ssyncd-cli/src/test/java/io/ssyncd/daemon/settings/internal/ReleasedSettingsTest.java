@@ -48,7 +48,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * Checks that the configuration files of each release are still accepted and still have the same
- * meaning.
+ * meaning, except for the keys and values that the upgrade steps name.
  */
 class ReleasedSettingsTest {
   private static final String ALL = "io.ssyncd.testkit.release.EarlierReleases#allVersions";
@@ -134,6 +134,7 @@ class ReleasedSettingsTest {
       }
       List<String> recorded =
           new ArrayList<>(Files.readAllLines(ReleasedConfigs.valuesFile(config)));
+      recorded.removeIf(configs::isExcused);
       for (String key : KEYS_WITH_CHANGEABLE_DEFAULTS) {
         if (!EarlierReleases.releasesSince120().contains(release)
             && !ConfigFactory.parseFile(config.toFile()).resolve().hasPath("ssyncd." + key)) {
