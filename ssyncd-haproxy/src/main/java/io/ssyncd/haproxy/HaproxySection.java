@@ -201,7 +201,7 @@ public final class HaproxySection {
   private static SocketAddress parseAddress(KindSettings section, String key, String value) {
     String text = value.strip().replaceFirst("^(unix|ipv4|ipv6)@", "");
     HostPort tcp = HostPort.parse(text, 1).orElse(null);
-    String cause = "";
+    String cause = tcp == null && text.contains(":") ? ", with a port from 1 to 65535" : "";
     try {
       if (tcp != null
           && (tcp.host().equals("localhost") || InetAddresses.isInetAddress(tcp.host()))) {

@@ -43,7 +43,7 @@ class HaproxySectionTest {
         "tables = [shop api] | without spaces",
         "tables = [shop], name = my host | localpeer",
         "tables = [shop], peer = peers.sock | absolute path",
-        "tables = [shop], peer = \"127.0.0.1:99999\" | port out of range"
+        "tables = [shop], peer = \"127.0.0.1:99999\" | with a port from 1 to 65535"
       })
   void namesTheMistake(String keys, String message) {
     assertThatThrownBy(() -> parse(keys)).hasMessageContaining(message);
