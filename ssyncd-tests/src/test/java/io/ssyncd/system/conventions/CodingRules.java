@@ -213,7 +213,6 @@ final class CodingRules {
           entry("HaproxySection.read", "The daemon always runs on the system's runtime."),
           entry("SyncNode.<init>", PUBLIC_API),
           entry("ClusterMember.<init>", PUBLIC_API),
-          entry("TableDiffs.<init>", PUBLIC_API),
           entry("SessionTable.<init>", PUBLIC_API + " No thread blocks under the table's lock."),
           entry("SessionTable.apply", PUBLIC_API),
           entry("ClearOrPurgeWatermark.encodeAsNewRequestId", PUBLIC_API),
