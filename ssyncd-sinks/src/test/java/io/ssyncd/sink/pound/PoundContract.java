@@ -19,6 +19,8 @@ import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
+import io.ssyncd.session.Mutation;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.FrameEncoder;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundSource;
@@ -318,6 +320,11 @@ abstract class PoundContract {
     PoundEndpoint endpoint = endpoint();
     replicateSessions(1_000);
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
+    // Sessions that are stored by position would be moved, which counts as a deletion.
+    for (SessionRecord session : table.asMap().values()) {
+      table.apply(new Mutation.Delete(session.key()));
+      table.apply(new Mutation.Put(endpoint.kept(session).orElseThrow()));
+    }
     table.host = endpoint;
     endpoint.source().start(intake);
     pound.restartWorker();
