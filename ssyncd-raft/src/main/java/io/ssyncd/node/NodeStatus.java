@@ -32,10 +32,12 @@ import org.jspecify.annotations.Nullable;
  * @param feeds the replication status of each farm, or group of tables or maps, on this host
  * @param queues the depth and overflow count of every bounded queue
  * @param warnings the problems that need an operator's attention
- * @param awaited the members that block a cluster upgrade. Each lacks a format of this release, or
- *     has not reported its formats.
+ * @param awaited the members that keep the cluster below this release's protocol level. Each has a
+ *     lower level, or has not reported one.
  * @param probes the state of each probe on each balancer, ordered by probe and member; empty if no
  *     member reports a probe. The path to clients is fully checked only if all of them are passing.
+ * @param protocolLevel the generation of formats that the cluster uses. It rises once all members
+ *     support a higher one, and never falls.
  */
 public record NodeStatus(
     String node,
@@ -58,7 +60,8 @@ public record NodeStatus(
     List<QueueStatus> queues,
     List<Warning> warnings,
     List<String> awaited,
-    List<ProbeStatus> probes) {
+    List<ProbeStatus> probes,
+    int protocolLevel) {
   /**
    * @hidden
    */
@@ -97,6 +100,8 @@ public record NodeStatus(
    * @param lastServed when the member last served clients successfully, by its own clock; null if
    *     there is no record
    * @param balancer null unless the member is reachable and its HAProxy is active-active
+   * @param release the release that the member last reported
+   * @param protocolLevel the highest protocol level that it then supported
    */
   public record MemberStatus(
       String name,
@@ -113,7 +118,9 @@ public record NodeStatus(
       @Nullable NodeState state,
       @Nullable MemberReadiness readiness,
       @Nullable Instant lastServed,
-      @Nullable BalancerStatus balancer) {
+      @Nullable BalancerStatus balancer,
+      @Nullable String release,
+      @Nullable Integer protocolLevel) {
     /**
      * @hidden
      */
@@ -284,7 +291,6 @@ public record NodeStatus(
    * @param holdsVip whether the member is reachable and reports that its host holds the VIP
    * @param sinceLastContact the time since the member's last response; null for the local member,
    *     and for a member that has not responded since the local member started
-   * @param version the release that the member last reported; null if it has reported none
    * @param uptime the time since the member started, by its wall clock; null if it is unreachable
    * @hidden
    */
@@ -292,6 +298,5 @@ public record NodeStatus(
       String name,
       boolean holdsVip,
       @Nullable Duration sinceLastContact,
-      @Nullable String version,
       @Nullable Duration uptime) {}
 }

@@ -59,8 +59,8 @@ public enum Kind {
   }
 
   /**
-   * Returns whether every ssyncd release can read this kind. Records of other kinds are proposed
-   * only after all members have announced support for them.
+   * Returns whether this kind has its own record encoding. The others use {@link OpaqueRecord}, and
+   * are named in the header of each log entry that has them.
    *
    * @hidden
    */

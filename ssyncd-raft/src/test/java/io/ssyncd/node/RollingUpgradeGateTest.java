@@ -65,6 +65,9 @@ class RollingUpgradeGateTest {
     cluster.electAndAwaitIngest("a");
     time.assertHoldsFor(Duration.ofMinutes(2), () -> levelOn("a") == 5);
     assertThat(cluster.node("b").status().awaited()).containsExactly("c", "w");
+    assertThat(cluster.node("b").status().members())
+        .extracting(NodeStatus.MemberStatus::protocolLevel)
+        .containsExactly(6, 6, 5, 6, null);
 
     start("c");
     time.assertHoldsFor(Duration.ofMinutes(2), () -> levelOn("a") == 5);
@@ -95,7 +98,7 @@ class RollingUpgradeGateTest {
   }
 
   private int levelOn(String member) {
-    return gate(member).clusterLevel();
+    return cluster.node(member).status().protocolLevel();
   }
 
   /** A member of 1.3.0 takes a peer without these codes and fields for an older release. */

@@ -37,6 +37,8 @@ public record MemberView(
     Optional<String> lastServed,
     Optional<Balancer> balancer,
     Optional<ReadinessView> readiness,
+    Optional<String> release,
+    Optional<Long> protocolLevel,
     @Inline Optional<Details> details) {
 
   public static List<MemberView> listOf(NodeStatus status) {
@@ -66,6 +68,8 @@ public record MemberView(
         Optional.ofNullable(member.lastServed()).map(Instant::toString),
         Optional.ofNullable(member.balancer()).map(Balancer::of),
         Optional.ofNullable(member.readiness()).map(ReadinessView::of),
+        Optional.ofNullable(member.release()),
+        Optional.ofNullable(member.protocolLevel()).map(Integer::longValue),
         details);
   }
 
@@ -153,11 +157,7 @@ public record MemberView(
    * Only the text output and the status page use these fields. They are not part of the stable JSON
    * format.
    */
-  public record Details(
-      boolean holdsVip,
-      Optional<Long> lastContactMs,
-      Optional<String> release,
-      Optional<Long> uptimeMs) {
+  public record Details(boolean holdsVip, Optional<Long> lastContactMs, Optional<Long> uptimeMs) {
 
     /** Returns empty details if the member was removed after the status was read. */
     public static Details find(String member, List<MemberDetails> all) {
@@ -172,7 +172,6 @@ public record MemberView(
       return new Details(
           details.holdsVip(),
           Optional.ofNullable(details.sinceLastContact()).map(Duration::toMillis),
-          Optional.ofNullable(details.version()),
           Optional.ofNullable(details.uptime()).map(Duration::toMillis));
     }
   }

@@ -27,6 +27,7 @@ import java.util.Optional;
  * @param sessions the number of replicated records by kind, then by farm, table or map
  * @param sinks lists the farms, tables and maps in the same order as {@code sources}
  * @param awaited the members that the cluster waits for to be upgraded
+ * @param protocolLevel the cluster's level; a daemon of release 1.3.0 reports none
  */
 public record StatusResponse(
     int version,
@@ -51,6 +52,7 @@ public record StatusResponse(
     List<QueueView> queues,
     List<WarningView> warnings,
     List<String> awaited,
+    Optional<Long> protocolLevel,
     List<ProbeView> probes,
     String clientPath,
     @Inline Extras extras)

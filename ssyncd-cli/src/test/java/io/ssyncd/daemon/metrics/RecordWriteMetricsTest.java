@@ -145,6 +145,7 @@ class RecordWriteMetricsTest {
         List.of(),
         List.of(),
         List.of(),
-        List.of());
+        List.of(),
+        6);
   }
 }

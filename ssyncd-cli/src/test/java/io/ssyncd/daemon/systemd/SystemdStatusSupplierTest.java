@@ -75,7 +75,8 @@ class SystemdStatusSupplierTest {
             List.of(),
             List.of(warnings).stream().map(code -> new Warning(code, "why")).toList(),
             List.of(),
-            List.of());
+            List.of(),
+            6);
     return new SystemdStatusSupplier(() -> status, () -> stalled, () -> running).get();
   }
 }

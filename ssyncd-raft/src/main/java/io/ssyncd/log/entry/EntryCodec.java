@@ -9,7 +9,6 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.internal.Interner;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.List;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
@@ -19,13 +18,12 @@ import java.util.UUID;
  * Encodes and decodes {@link Entry} values. Numbers are big-endian, and names are UTF-8 with a
  * one-byte length prefix.
  *
- * <p>A form is a format extension that a member must support to apply the entry. It is one of
- * {@link #RULES}, the code of a {@link Kind} that is not {@linkplain Kind#isReadByAll supported by
- * all releases}, or the code of an additional state machine, from {@link #FIRST_SERVICE} upwards.
- * The header lists the entry's forms, so that a member that lacks one halts with {@link
- * UnsupportedEntryException}. Otherwise that member would skip the entry as malformed while others
- * apply it. An entry is proposed only when all members support its forms. Any other format change
- * needs a new version or type.
+ * <p>A form is a format extension that a member must support to apply the entry. It is the code of
+ * a {@link ProtocolLevel}, the code of a {@link Kind} with opaque records, or the code of an
+ * additional state machine, from {@link #FIRST_SERVICE} upwards. The header lists the entry's
+ * forms, so that a member that lacks one halts with {@link UnsupportedEntryException}. Otherwise
+ * that member would skip the entry as malformed while others apply it. An entry is proposed only
+ * when all members support its forms.
  *
  * <p>An entry starts with {@code version u8 = 1 | type u8}, or with {@code version u8 = 2 | n u8 |
  * form u8[n] | type u8}, where n is at least 1. The rest depends on the type:
@@ -92,9 +90,6 @@ public final class EntryCodec {
    * which each table has evicted records. A batch needs this form to contain an eviction.
    */
   public static final int EVICTIONS = ProtocolLevel.formOf(ProtocolLevel.EVICTIONS);
-
-  /** The forms that add a rule to the state machine. A cluster adopts each as soon as it can. */
-  public static final List<Integer> RULES = ProtocolLevel.FORMS;
 
   /**
    * The maximum size in bytes of an encoded entry. It must stay below the log storage's limit of

@@ -1,6 +1,7 @@
 package io.ssyncd.log.entry;
 
 import io.ssyncd.log.UnsupportedEntryException;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -88,7 +89,7 @@ final class LogEntryDecoder {
       int form = reader.readU8("form");
       if (form < EntryCodec.FIRST_SERVICE
           && !Kind.isCode(form)
-          && !EntryCodec.RULES.contains(form)) {
+          && !ProtocolLevel.FORMS.contains(form)) {
         throw new UnsupportedEntryException(
             "the log entry contains the unknown record kind " + form);
       }

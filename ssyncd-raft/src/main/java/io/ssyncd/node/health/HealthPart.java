@@ -492,19 +492,6 @@ public final class HealthPart implements Health {
       return Readiness.notReplicating(
           "the size limit of the replicated state was reached, so some records are not replicated");
     }
-    for (LocalFeed local : feeds.allFeeds()) {
-      Kind kind = local.feed().kind();
-      List<String> outdated =
-          kind.isReadByAll()
-              ? List.of()
-              : cluster.members().membersLackingSupportForLogFormat(kind.code());
-      if (!outdated.isEmpty()) {
-        return Readiness.notReplicating(
-            kind.word()
-                + " records are not replicated until you upgrade "
-                + String.join(", ", outdated));
-      }
-    }
     for (Kind kind : Kind.values()) {
       if (limits.countLimit(kind).isFull()) {
         return Readiness.notReplicating(

@@ -240,12 +240,9 @@ public final class FeedIntake implements PollingIntake {
    * Moves queued changes into a batch until the batch is full, and drops those that exceed a record
    * limit.
    *
-   * @param isSupportedByAllMembers tests whether every member supports a record kind; other kinds
-   *     stay queued
    * @return whether any change was moved
    */
-  boolean drainInto(
-      BatchBuilder batch, RecordLimiter limits, Predicate<Kind> isSupportedByAllMembers) {
+  boolean drainInto(BatchBuilder batch, RecordLimiter limits) {
     // The source offers changes under its own locks, so this queue must not be locked yet.
     awaitsPoll = !closed && poller.getAsBoolean();
     synchronized (pending) {
@@ -253,11 +250,6 @@ public final class FeedIntake implements PollingIntake {
       boolean moved = false;
       while (!pending.isEmpty()) {
         Mutation mutation = pending.next().getValue();
-        if (!isSupportedByAllMembers.test(kindOf(mutation))) {
-          // Some member does not support this record kind. Skip the remaining changes too, because
-          // all changes in this queue have the same kind.
-          break;
-        }
         Mutation filtered =
             mutation instanceof Mutation.Put put
                 ? recordFilter.apply(put.session()).map(Mutation.Put::new).orElse(null)
@@ -451,7 +443,7 @@ public final class FeedIntake implements PollingIntake {
     bytes = pending.values().mapToLong(FeedIntake::estimateBytes).sum();
   }
 
-  static Kind kindOf(Mutation mutation) {
+  private static Kind kindOf(Mutation mutation) {
     return keyOf(mutation) instanceof SessionKey key ? key.kind() : mutation.scope().kind();
   }
 

@@ -101,8 +101,7 @@ public final class ForwardedRecordMerger {
    * Merges records into the replicated state. Idempotent.
    *
    * @return true once each record is committed or rejected as outdated; false if the caller must
-   *     retry, because the term ended, the queue is full, a record limit is reached or a member
-   *     does not support these records yet
+   *     retry, because the term ended, the queue is full or a record limit is reached
    */
   public CompletableFuture<Boolean> merge(List<SessionRecord> records) {
     return commit(records)
@@ -134,8 +133,7 @@ public final class ForwardedRecordMerger {
   private CompletableFuture<Boolean> commit(List<SessionRecord> records) {
     long refusedBefore = counters.refusedRecordCount();
     for (SessionRecord record : records) {
-      if (!ingest.isSupportedByAllMembers(record.key().kind())
-          || !intake.enqueueIfNewer(new Mutation.Put(record))) {
+      if (!intake.enqueueIfNewer(new Mutation.Put(record))) {
         return CompletableFuture.completedFuture(false);
       }
     }

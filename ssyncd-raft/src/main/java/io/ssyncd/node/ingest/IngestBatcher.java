@@ -15,7 +15,6 @@ import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.table.TableView;
@@ -48,7 +47,6 @@ import org.slf4j.LoggerFactory;
  * <p>State is confined to the ingest thread unless noted otherwise.
  */
 public final class IngestBatcher {
-  private static final Duration UPGRADE_POLL_INTERVAL = Duration.ofSeconds(1);
 
   private static final Logger log = LoggerFactory.getLogger(IngestBatcher.class);
 
@@ -79,12 +77,10 @@ public final class IngestBatcher {
   private final Set<SessionKey> deletedAgain = new LinkedHashSet<>();
 
   private final ProposalQueue.Term proposalTerm =
-      new ProposalQueue.Term(
-          this::isSupportedByAllMembers, this::proposeNextBatch, this::onRecordsDeleted);
+      new ProposalQueue.Term(this::proposeNextBatch, this::onRecordsDeleted);
   private @Nullable ProposalQueue proposals;
   private long sequence;
   private int roundRobinOffset;
-  private boolean pollScheduled;
   private boolean excessFound;
   private long nextBatchNanos;
 
@@ -141,11 +137,6 @@ public final class IngestBatcher {
     this.pauseTimer = thread.newTimer(this::proposeNextBatch);
     this.maxBatchBytes = Math.min(proposer.maxEntryBytes(), EntryCodec.MAX_ENTRY_BYTES);
     this.builder = new BatchBuilder(maxBatchBytes, EntryCodec.MAX_MUTATIONS);
-  }
-
-  /** Returns whether every member's software version supports a record kind. Thread-safe. */
-  boolean isSupportedByAllMembers(Kind kind) {
-    return gate.mayPropose(kind);
   }
 
   /** Registers a queue whose changes are included in future batches. Thread-safe. */
@@ -324,7 +315,6 @@ public final class IngestBatcher {
       propose(currentBatch);
     } else {
       onNothingToPropose();
-      schedulePollForMemberUpgrades();
     }
   }
 
@@ -338,23 +328,6 @@ public final class IngestBatcher {
     completeProposals();
     completeQueueDrainFutures();
     notifyCapacityAvailable();
-  }
-
-  /**
-   * Schedules another attempt to propose the queued changes that are blocked until all members are
-   * upgraded. No event signals the upgrade, so polling is needed.
-   */
-  private void schedulePollForMemberUpgrades() {
-    if (!pollScheduled && intakes.stream().anyMatch(intake -> !intake.isEmpty())) {
-      pollScheduled = true;
-      NodeLoop.Timer unused =
-          thread.schedule(
-              UPGRADE_POLL_INTERVAL,
-              () -> {
-                pollScheduled = false;
-                onChangesQueued();
-              });
-    }
   }
 
   /**
@@ -380,7 +353,7 @@ public final class IngestBatcher {
     // The next batch follows without a new change if this one has begun to evict an excess.
     excessFound = builder.mutations() > deletedAgain.size();
     FeedIntake ahead = priorityIntake;
-    if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits, gate::mayPropose)) {
+    if (ahead != null && all.remove(ahead) && ahead.drainInto(builder, limits)) {
       from.add(ahead);
     }
     if (proposals != null) {
@@ -388,7 +361,7 @@ public final class IngestBatcher {
     }
     for (int i = 0; i < all.size(); i++) {
       FeedIntake intake = all.get((roundRobinOffset + i) % all.size());
-      if (intake.drainInto(builder, limits, gate::mayPropose)) {
+      if (intake.drainInto(builder, limits)) {
         from.add(intake);
       }
     }

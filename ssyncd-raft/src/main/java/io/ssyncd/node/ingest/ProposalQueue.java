@@ -5,7 +5,6 @@ import io.ssyncd.log.entry.BatchBuilder;
 import io.ssyncd.log.entry.Entry;
 import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -47,10 +46,7 @@ public final class ProposalQueue implements TableListener {
    *
    * @param onRecordsDeleted called on the applying thread with the keys of each purge or clear
    */
-  record Term(
-      Predicate<Kind> isSupportedByAllMembers,
-      Runnable proposeNextBatch,
-      Consumer<Predicate<SessionKey>> onRecordsDeleted) {}
+  record Term(Runnable proposeNextBatch, Consumer<Predicate<SessionKey>> onRecordsDeleted) {}
 
   private record Request(
       Decider decider, Deque<SessionRecord> undecided, CompletableFuture<Boolean> done) {}
@@ -86,15 +82,12 @@ public final class ProposalQueue implements TableListener {
    * @return true once their outcome is applied on this member; false if this member does not lead,
    *     or the queue is full
    */
-  public CompletableFuture<Boolean> submit(
-      Kind kind, Decider decider, List<SessionRecord> proposals) {
+  public CompletableFuture<Boolean> submit(Decider decider, List<SessionRecord> proposals) {
     CompletableFuture<Boolean> done = new CompletableFuture<>();
     thread.execute(
         () -> {
           Term current = term;
-          if (current == null
-              || requests.size() >= MAX_REQUESTS
-              || !current.isSupportedByAllMembers().test(kind)) {
+          if (current == null || requests.size() >= MAX_REQUESTS) {
             done.complete(false);
           } else {
             requests.add(new Request(decider, new ArrayDeque<>(proposals), done));

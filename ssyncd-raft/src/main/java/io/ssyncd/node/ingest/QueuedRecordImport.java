@@ -33,16 +33,8 @@ public final class QueuedRecordImport extends RecordImport {
     ingest.addQueue(intake);
   }
 
-  /**
-   * Queues a change. If some member does not support the record's kind, the change is dropped and
-   * counted as refused, because in the queue it would block all later changes.
-   */
   @Override
   public boolean offer(Mutation mutation) {
-    if (!ingest.isSupportedByAllMembers(FeedIntake.kindOf(mutation))) {
-      counters.countRefusedRecord();
-      return true;
-    }
     return !intake.isClosed() && counters.queueDepth() < MAX_PENDING && intake.offer(mutation);
   }
 

@@ -46,10 +46,7 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   /** Returns whether the import has ended, because it was closed or this leader's term is over. */
   public abstract boolean isOver();
 
-  /**
-   * Returns the number of records rejected because of a record limit or because some member does
-   * not support their kind.
-   */
+  /** Returns the number of records rejected because of a record limit . */
   public abstract long refused();
 
   /**

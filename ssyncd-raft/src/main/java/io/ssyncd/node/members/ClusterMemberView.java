@@ -117,11 +117,7 @@ public final class ClusterMemberView {
 
     MemberDetails toMemberDetails(@Nullable Duration sinceLastContact, Instant now) {
       return new MemberDetails(
-          name(),
-          member.reachable() && holdsVip(),
-          sinceLastContact,
-          statusMessage == null ? null : statusMessage.release(),
-          uptime(now));
+          name(), member.reachable() && holdsVip(), sinceLastContact, uptime(now));
     }
 
     /** Returns the member's uptime, corrected for its clock offset, or null if unknown. */
@@ -376,6 +372,7 @@ public final class ClusterMemberView {
       lagEntries = Math.max(0, pastCommitIndex(statusMaxAge) - applied);
       lagMs = replicationLagMs(applied, statusMaxAge);
     }
+    MemberStatusMessage message = memberInfo.statusMessage();
     return new NodeStatus.MemberStatus(
         member.name(),
         member.address(),
@@ -391,7 +388,9 @@ public final class ClusterMemberView {
         isSelf ? ownState : promotionStateIfReachable(memberInfo),
         readiness,
         memberInfo.lastServed(),
-        isSelf || member.reachable() ? describeBalancer(memberInfo, lagMs, ownWithdrawal) : null);
+        isSelf || member.reachable() ? describeBalancer(memberInfo, lagMs, ownWithdrawal) : null,
+        message == null ? null : message.release(),
+        message == null ? null : message.protocolLevel());
   }
 
   private NodeStatus.@Nullable BalancerStatus describeBalancer(
@@ -440,23 +439,8 @@ public final class ClusterMemberView {
    * Returns the other members whose last status message matches. It is null if none was received.
    */
   List<String> otherMembersWhose(Predicate<@Nullable MemberStatusMessage> filter) {
-    return otherMemberNames(known -> filter.test(known.statusMessage()));
-  }
-
-  /**
-   * Returns the other members whose last status message shows that they do not support a log entry
-   * format.
-   */
-  public List<String> membersLackingSupportForLogFormat(int formatCode) {
-    return otherMemberNames(
-        known ->
-            known.statusMessage() != null
-                && !known.statusMessage().supportedFormats().contains(formatCode));
-  }
-
-  private List<String> otherMemberNames(Predicate<MemberInfo> filter) {
     return listMembers().stream()
-        .filter(known -> !known.member().name().equals(self) && filter.test(known))
+        .filter(known -> !known.member().name().equals(self) && filter.test(known.statusMessage()))
         .map(known -> known.member().name())
         .toList();
   }

@@ -56,10 +56,6 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     return supportedFormats;
   }
 
-  public boolean mayPropose(Kind kind) {
-    return true;
-  }
-
   /** Returns the level that the cluster has adopted, as far as this member has applied the log. */
   public int clusterLevel() {
     return ProtocolLevel.ofCluster(table.forms());

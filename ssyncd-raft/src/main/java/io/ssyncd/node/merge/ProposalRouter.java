@@ -205,7 +205,7 @@ public final class ProposalRouter implements ProposalChannel {
       return CompletableFuture.completedFuture(RETRY);
     }
     return queue
-        .submit(kinds.get(0), endpoint::decide, proposals)
+        .submit(endpoint::decide, proposals)
         .thenApply(
             applied ->
                 applied

@@ -81,7 +81,8 @@ record NodeStatusAssembler(
         buildQueueStatuses(),
         List.copyOf(warnings),
         cluster.gate().membersBlockingUpgrade(),
-        health.probeStatuses());
+        health.probeStatuses(),
+        cluster.gate().clusterLevel());
   }
 
   /** Returns the warnings of {@link #currentStatus} without the faults that others reported. */

@@ -171,7 +171,7 @@ public final class WarningGroups {
 
   /**
    * Returns whether both warnings have the same value in the given field. Returns false if either
-   * warning lacks the field, as all warnings from ssyncd 1.0.0 do.
+   * warning lacks the field.
    */
   private static boolean haveSameValueInField(WarningField field, Warning one, Warning other) {
     String value = field.valueIn(one);

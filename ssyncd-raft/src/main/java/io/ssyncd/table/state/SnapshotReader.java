@@ -5,6 +5,7 @@ import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.log.entry.RecordCodec;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -100,7 +101,7 @@ final class SnapshotReader {
     for (int i = 0; i < count; i++) {
       int formatCode = from.readU8("form");
       if (formatCode < EntryCodec.FIRST_SERVICE
-          ? !Kind.isCode(formatCode) && !EntryCodec.RULES.contains(formatCode)
+          ? !Kind.isCode(formatCode) && !ProtocolLevel.FORMS.contains(formatCode)
           : !isKnownStateMachineCode(formatCode)) {
         throw from.corruptionError(
             "this member must be upgraded, because the snapshot comes from a newer release and"

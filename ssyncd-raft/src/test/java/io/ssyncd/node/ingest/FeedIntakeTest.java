@@ -41,7 +41,7 @@ class FeedIntakeTest {
   private boolean drainOneBatch(FeedIntake intake) {
     BatchBuilder batch = new BatchBuilder();
     limits.startBatch(batch, /* mayEvict= */ true);
-    return intake.drainInto(batch, limits, kind -> true);
+    return intake.drainInto(batch, limits);
   }
 
   @Test
@@ -72,7 +72,7 @@ class FeedIntakeTest {
     assertThat(intake.permittedPauseNanos()).isEqualTo(20);
 
     BatchBuilder batch = new BatchBuilder();
-    assertThat(intake.drainInto(batch, limits, kind -> true)).isTrue();
+    assertThat(intake.drainInto(batch, limits)).isTrue();
 
     assertThat(batch.mutations()).isEqualTo(2);
     assertThat(intake.permittedPauseNanos()).isZero();

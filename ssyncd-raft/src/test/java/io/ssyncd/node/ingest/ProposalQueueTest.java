@@ -38,8 +38,7 @@ class ProposalQueueTest {
   private final NodeLoop thread = MemberRuntime.system().newLoop("ingest");
   private final SessionTable table = new SessionTable();
   private final ProposalQueue queue = new ProposalQueue(thread, table);
-  private final ProposalQueue.Term term =
-      new ProposalQueue.Term(kind -> true, () -> {}, keys -> {});
+  private final ProposalQueue.Term term = new ProposalQueue.Term(() -> {}, keys -> {});
   private long sequence;
 
   @BeforeEach
@@ -65,7 +64,6 @@ class ProposalQueueTest {
   private CompletableFuture<Boolean> submit(int proposals) {
     SessionRecord proposal = new OpaqueRecord(KEY, 1, Bytes.EMPTY);
     return queue.submit(
-        Kind.HAPROXY,
         (each, held, state) -> new Mutation.Put(held == null ? each : held.later(1)),
         Collections.nCopies(proposals, proposal));
   }
@@ -97,7 +95,7 @@ class ProposalQueueTest {
                 key -> new OpaqueRecord(new OpaqueKey(file, Bytes.utf8(key)), 1, Bytes.EMPTY))
             .toList();
     CompletableFuture<Boolean> request =
-        queue.submit(file.kind(), (each, held, state) -> new Mutation.Put(each), two);
+        queue.submit((each, held, state) -> new Mutation.Put(each), two);
     RecordLimiter limits =
         new RecordLimiter(
             NodeConfig.Limits.of(Map.of(file.kind(), 1)),

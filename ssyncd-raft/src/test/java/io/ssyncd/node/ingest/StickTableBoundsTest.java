@@ -94,7 +94,7 @@ class StickTableBoundsTest {
   private void commitBatch() {
     BatchBuilder batch = new BatchBuilder();
     limits.startBatch(batch, upgraded);
-    boolean unused = intake.drainInto(batch, limits, kind -> true);
+    boolean unused = intake.drainInto(batch, limits);
     byte[] entry = batch.encode("lb1", 1, table.sequence() + 1);
     assertThat(table.apply(table.appliedIndex() + 1, entry)).isEqualTo(Outcome.APPLIED);
     intake.onBatchCommitted();

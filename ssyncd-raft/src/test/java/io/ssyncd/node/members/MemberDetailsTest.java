@@ -40,7 +40,7 @@ class MemberDetailsTest {
             /* probes= */ null,
             Set.of(),
             KeepalivedReport.NONE,
-            "1.1.0",
+            "2.0.0",
             ProtocolLevel.CURRENT,
             FaultReport.NONE,
             /* hasRecords= */ false,
@@ -64,7 +64,7 @@ class MemberDetailsTest {
   @Test
   void correctsTheUptimeByTheClockOffset() {
     assertThat(details(true, NOW.plus(Duration.ofMinutes(50))))
-        .isEqualTo(new MemberDetails("b", true, CONTACT, "1.1.0", Duration.ofMinutes(10)));
+        .isEqualTo(new MemberDetails("b", true, CONTACT, Duration.ofMinutes(10)));
   }
 
   @Test
@@ -73,16 +73,15 @@ class MemberDetailsTest {
   }
 
   @Test
-  void unreachableMemberShowsLastKnownVersionButNoUptime() {
-    assertThat(details(false, NOW))
-        .isEqualTo(new MemberDetails("b", false, CONTACT, "1.1.0", null));
+  void unreachableMemberShowsNoUptime() {
+    assertThat(details(false, NOW)).isEqualTo(new MemberDetails("b", false, CONTACT, null));
   }
 
   @Test
-  void memberThatNeverRespondedShowsNoVersionUptimeOrLastContact() {
+  void memberThatNeverRespondedShowsNoUptimeOrLastContact() {
     LogMember member = new LogMember("b", "b:1", false, true, Role.FOLLOWER, false, null, null);
 
     assertThat(ClusterMemberView.MemberInfo.of(member).toMemberDetails(null, NOW))
-        .isEqualTo(new MemberDetails("b", false, null, null, null));
+        .isEqualTo(new MemberDetails("b", false, null, null));
   }
 }

@@ -119,6 +119,7 @@ public final class StatusHandlers {
         status.queues().stream().map(QueueView::of).toList(),
         status.warnings().stream().map(WarningView::of).toList(),
         status.awaited(),
+        Optional.of((long) status.protocolLevel()),
         probes,
         ClientPath.of(probes, status.warnings()).state(),
         extras);

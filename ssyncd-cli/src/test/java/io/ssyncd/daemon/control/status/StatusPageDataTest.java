@@ -61,14 +61,15 @@ class StatusPageDataTest {
         List.of(
             new MemberStatus(
                 "lb1", "a:1", false, true, "leader", true, 10L, 0L, 0L, 0.0, 0.0, null, null, null,
-                null)),
+                null, "1.3.0", 5)),
         new AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0, null, null),
         sessions,
         List.of(new FeedStatus(Feed.farm("shop"), true, true, true, 0, 0, 0, List.of(), sink)),
         List.of(),
         List.of(warnings),
         List.of(),
-        List.of());
+        List.of(),
+        5);
   }
 
   private static ObjectNode page(NodeStatus status) {
@@ -181,14 +182,13 @@ class StatusPageDataTest {
         StatusPageData.toJsonForPublicStatusPage(
             status(new TreeMap<>()),
             List.of(
-                new MemberDetails("lb0", false, null, null, null),
-                new MemberDetails(
-                    "lb1", true, Duration.ofMillis(20), "1.1.0", Duration.ofSeconds(5))));
+                new MemberDetails("lb0", false, null, null),
+                new MemberDetails("lb1", true, Duration.ofMillis(20), Duration.ofSeconds(5))));
 
     JsonNode member = overview.at("/members/0");
     assertThat(member.path("holdsVip").asBoolean()).isTrue();
     assertThat(member.path("lastContactMs").asLong()).isEqualTo(20);
-    assertThat(member.path("release").asText()).isEqualTo("1.1.0");
+    assertThat(member.path("release").asText()).isEqualTo("1.3.0");
     assertThat(member.path("uptimeMs").asLong()).isEqualTo(5_000);
   }
 
@@ -197,14 +197,14 @@ class StatusPageDataTest {
     ObjectNode overview =
         StatusPageData.toJsonForPublicStatusPage(status(new TreeMap<>()), List.of());
 
-    assertThat(List.of("lastContactMs", "release", "uptimeMs"))
+    assertThat(List.of("lastContactMs", "uptimeMs"))
         .allMatch(field -> overview.at("/members/0/" + field).isNull());
   }
 
   @Test
   void lagOfUnreachableMemberGrowsWithTimeSinceLastContact() {
     List<MemberDetails> away =
-        List.of(new MemberDetails("lb3", false, Duration.ofMinutes(3), null, null));
+        List.of(new MemberDetails("lb3", false, Duration.ofMinutes(3), null));
 
     assertThat(StatusPageData.lagMs(lb3(false, 31_000L), away)).isEqualTo(180_000);
     assertThat(StatusPageData.lagMs(lb3(true, 40L), away)).isEqualTo(40);
@@ -214,6 +214,6 @@ class StatusPageDataTest {
   private static MemberStatus lb3(boolean reachable, @Nullable Long lagMs) {
     return new MemberStatus(
         "lb3", "c:1", false, true, null, reachable, null, null, lagMs, null, null, null, null, null,
-        null);
+        null, null, null);
   }
 }
