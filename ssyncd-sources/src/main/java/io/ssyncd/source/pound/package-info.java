@@ -29,10 +29,8 @@
  * daemon writes a session to Pound, it accepts a match with any of a service's strings. Never
  * change these formats, because their hashes are stored in Raft logs.
  *
- * <p>ssyncd's pre-release cannot read labels, so sessions use positions until all members are
- * upgraded. The leader then converts the existing sessions from positions to labels once, which
- * adds about 11 MB to the log per 100,000 sessions. Sessions in a snapshot file from the
- * pre-release still identify backends by position. If you restore such a file after changing {@code
+ * <p>Stored sessions of protocol level 1 use positions. The leader converts them to labels once, which
+ * adds about 11 MB to the log per 100,000 sessions. A snapshot file of that level also identifies backends by position. If you restore such a file after changing {@code
  * pound.cfg}, a session can move to another backend at the same address.
  *
  * <h2>Changes to pound.cfg</h2>
@@ -73,8 +71,6 @@
  * <ul>
  *   <li>If the clock is set back, Pound keeps sessions longer. A purged session that is still in
  *       Pound can then appear to have been used after the purge, and be replicated again.
- *   <li>A member that runs ssyncd 1.0.0 corrects Pound's timestamps only for a backward clock step,
- *       and only in sessions that clients use after the step.
  *   <li>If the daemon finds a session with a future timestamp in Pound at startup, it replicates
  *       the session with the current time.
  * </ul>
