@@ -8,8 +8,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.log.CapturedLog;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
-import io.ssyncd.log.atomix.codec.FieldReader;
 import io.ssyncd.log.atomix.server.RollbackDetector;
+import io.ssyncd.log.io.FieldReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -44,9 +44,13 @@ final class LineDiff {
     }
     return UnifiedDiffUtils.generateUnifiedDiff("", "", before, patch, CONTEXT_LINES).stream()
         .skip(2) // The names of the files.
-        .map(
-            line -> line.startsWith("@@") ? line.replaceFirst(".*\\+(\\d+).*", "@@ line $1") : line)
+        .map(line -> line.startsWith("@@") ? shortenHeader(line) : line)
         .toList();
+  }
+
+  /** A hunk that empties the file starts at line 0 in the format of {@code diff}. */
+  private static String shortenHeader(String header) {
+    return "@@ line " + Math.max(1, Integer.parseInt(header.replaceFirst(".*\\+(\\d+).*", "$1")));
   }
 
   /** Marks a last line without a newline, so that it differs from the same line with one. */

@@ -1,6 +1,8 @@
 package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
@@ -108,7 +110,7 @@ public final class BalancerSurvey {
           "--skip takes some, but not all, of the balancers " + String.join(", ", balancers));
     }
     balancers.removeAll(skipped);
-    byte[] request = goal.encode(new Encoder().putByte(REQUEST_TYPE)).toArray();
+    byte[] request = goal.encode(new FieldWriter().writeU8(REQUEST_TYPE)).toByteArray();
     Map<String, CompletableFuture<byte[]>> responses = new HashMap<>();
     for (String member : balancers) {
       responses.put(
@@ -127,10 +129,11 @@ public final class BalancerSurvey {
   private Report await(CompletableFuture<byte[]> response, long deadline)
       throws InterruptedException {
     try {
-      Decoder from =
-          new Decoder(runtime.await(response, Duration.ofNanos(deadline - runtime.nanoTime())));
+      FieldReader from =
+          new FieldReader(
+              "the data", runtime.await(response, Duration.ofNanos(deadline - runtime.nanoTime())));
       return from.hasRemaining()
-          ? new Report(Outcome.valueOf(from.getName()), from.getName())
+          ? new Report(Outcome.valueOf(from.readUtf8()), from.readUtf8())
           : new Report(Outcome.UNKNOWN, "its daemon is starting, or lacks haproxy.server-states");
     } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
       return new Report(Outcome.UNKNOWN, "its daemon does not respond");
@@ -139,8 +142,8 @@ public final class BalancerSurvey {
 
   /** Never blocks. The response to a later release's type of request is empty. */
   CompletableFuture<byte[]> respond(byte[] request) {
-    Decoder from = new Decoder(request);
-    if (!from.hasRemaining() || from.getByte() != REQUEST_TYPE) {
+    FieldReader from = new FieldReader("the data", request);
+    if (!from.hasRemaining() || from.readU8() != REQUEST_TYPE) {
       return CompletableFuture.completedFuture(new byte[0]);
     }
     return read(socket ->
@@ -150,7 +153,10 @@ public final class BalancerSurvey {
         .exceptionally(e -> new Report(Outcome.UNKNOWN, String.valueOf(e.getMessage())))
         .thenApply(
             report ->
-                new Encoder().putName(report.outcome().name()).putName(report.text()).toArray());
+                new FieldWriter()
+                    .writeUtf8(report.outcome().name())
+                    .writeUtf8(report.text())
+                    .toByteArray());
   }
 
   private interface Query<T> {

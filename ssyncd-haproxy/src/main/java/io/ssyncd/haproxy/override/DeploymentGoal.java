@@ -3,6 +3,8 @@ package io.ssyncd.haproxy.override;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.override.BalancerSurvey.Outcome;
 import io.ssyncd.haproxy.override.BalancerSurvey.Report;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.time.Duration;
@@ -44,13 +46,21 @@ public record DeploymentGoal(
 
   private static final MapGlobs ALL = new MapGlobs(List.of("*"));
 
-  Encoder encode(Encoder to) {
-    return to.putText(backend).putText(server).putText(address).putText(state).putBoolean(idle);
+  FieldWriter encode(FieldWriter to) {
+    return to.writeLatin1(backend)
+        .writeLatin1(server)
+        .writeLatin1(address)
+        .writeLatin1(state)
+        .writeBoolean(idle);
   }
 
-  static DeploymentGoal decode(Decoder from) {
+  static DeploymentGoal decode(FieldReader from) {
     return new DeploymentGoal(
-        from.getText(), from.getText(), from.getText(), from.getText(), from.getBoolean());
+        from.readLatin1(),
+        from.readLatin1(),
+        from.readLatin1(),
+        from.readLatin1(),
+        from.readBoolean());
   }
 
   /** Looks up the name or address that an operator gave, and returns the goal for all balancers. */

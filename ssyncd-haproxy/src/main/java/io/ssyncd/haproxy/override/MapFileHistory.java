@@ -1,5 +1,7 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Scope;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -186,31 +188,31 @@ final class MapFileHistory {
     return sinceCheckpoint.size() > SLACK;
   }
 
-  void encodeCheckpoint(Encoder to) {
+  void encodeCheckpoint(FieldWriter to) {
     encode(periods, to);
     sinceCheckpoint.clear();
   }
 
-  void encode(Encoder to) {
+  void encode(FieldWriter to) {
     encode(sinceCheckpoint, to);
     unsaved = false;
   }
 
-  private static void encode(Map<Long, Period> some, Encoder to) {
-    to.putAll(
+  private static void encode(Map<Long, Period> some, FieldWriter to) {
+    to.writeAll(
         some.entrySet(),
         each ->
-            to.putLong(each.getKey())
-                .putLong(each.getValue().fromMs())
-                .putLong(each.getValue().untilMs())
-                .putBoolean(each.getValue().loadedBeforeChange()));
+            to.writeI64(each.getKey())
+                .writeI64(each.getValue().fromMs())
+                .writeI64(each.getValue().untilMs())
+                .writeBoolean(each.getValue().loadedBeforeChange()));
   }
 
   /** Adds the periods of a checkpoint, or the later ones. */
-  void decode(Decoder from) {
+  void decode(FieldReader from) {
     from.forEachItem(
         () ->
             periods.put(
-                from.getLong(), new Period(from.getLong(), from.getLong(), from.getBoolean())));
+                from.readI64(), new Period(from.readI64(), from.readI64(), from.readBoolean())));
   }
 }

@@ -2,6 +2,8 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.override.MapListing.Listed;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.warning.HaproxyWarning;
@@ -410,26 +412,26 @@ final class MapStates implements RuntimeState {
   }
 
   @Override
-  public void encodeCheckpoint(Encoder to) {
-    to.putAll(
+  public void encodeCheckpoint(FieldWriter to) {
+    to.writeAll(
         loadedMaps(),
         map ->
             map.encodeCheckpoint(
-                to.putName(map.scope.name())
-                    .putText(map.commands.name())
-                    .putBoolean(map.commands.acl())));
-    to.putAll(
-        histories.keySet(), scope -> historyOf(scope).encodeCheckpoint(to.putName(scope.name())));
+                to.writeUtf8(map.scope.name())
+                    .writeLatin1(map.commands.name())
+                    .writeBoolean(map.commands.acl())));
+    to.writeAll(
+        histories.keySet(), scope -> historyOf(scope).encodeCheckpoint(to.writeUtf8(scope.name())));
   }
 
   @Override
-  public void encode(Encoder to) {
-    to.putAll(loadedMaps(), map -> map.encode(to.putName(map.scope.name())));
-    to.putAll(histories.keySet(), scope -> historyOf(scope).encode(to.putName(scope.name())));
+  public void encode(FieldWriter to) {
+    to.writeAll(loadedMaps(), map -> map.encode(to.writeUtf8(map.scope.name())));
+    to.writeAll(histories.keySet(), scope -> historyOf(scope).encode(to.writeUtf8(scope.name())));
   }
 
   @Override
-  public void decode(Decoder checkpoint, Decoder from) {
+  public void decode(FieldReader checkpoint, FieldReader from) {
     Map<String, WatchedMap> saved = new HashMap<>();
     hasRead = true;
     mayHoldClients = false;
@@ -437,15 +439,15 @@ final class MapStates implements RuntimeState {
         () -> {
           WatchedMap map =
               new WatchedMap(
-                  new Scope(Kind.HAPROXY_MAP, checkpoint.getName()),
-                  new MapCommands(checkpoint.getText(), checkpoint.getBoolean()),
+                  new Scope(Kind.HAPROXY_MAP, checkpoint.readUtf8()),
+                  new MapCommands(checkpoint.readLatin1(), checkpoint.readBoolean()),
                   null);
           map.decodeCheckpoint(checkpoint);
           saved.put(map.scope.name(), map);
         });
     from.forEachItem(
         () -> {
-          WatchedMap map = saved.get(from.getName());
+          WatchedMap map = saved.get(from.readUtf8());
           if (map == null) {
             throw new IllegalArgumentException("a map is missing from the checkpoint");
           }
@@ -453,9 +455,10 @@ final class MapStates implements RuntimeState {
           maps.put(map.scope, map);
           listing.remember(map.commands);
         });
-    for (Decoder part : List.of(checkpoint, from)) {
+    for (FieldReader part : List.of(checkpoint, from)) {
       if (part.hasRemaining()) {
-        part.forEachItem(() -> historyOf(new Scope(Kind.HAPROXY_MAP, part.getName())).decode(part));
+        part.forEachItem(
+            () -> historyOf(new Scope(Kind.HAPROXY_MAP, part.readUtf8())).decode(part));
       }
     }
   }

@@ -1,5 +1,7 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.util.List;
 
 /**
@@ -26,12 +28,12 @@ record Occurrence(String value, Anchor anchor, Anchor previous, int line, long r
   record Anchor(String key, int duplicate, int count) {
     static final Anchor NONE = new Anchor("", 0, 0);
 
-    void encode(Encoder to) {
-      to.putText(key).putInt(duplicate).putInt(count);
+    void encode(FieldWriter to) {
+      to.writeLatin1(key).writeI32(duplicate).writeI32(count);
     }
 
-    static Anchor decode(Decoder from) {
-      Anchor anchor = new Anchor(from.getText(), from.getInt(), from.getInt());
+    static Anchor decode(FieldReader from) {
+      Anchor anchor = new Anchor(from.readLatin1(), from.readI32(), from.readI32());
       return anchor.equals(NONE) ? NONE : anchor;
     }
   }
@@ -56,24 +58,24 @@ record Occurrence(String value, Anchor anchor, Anchor previous, int line, long r
     return new Occurrence(value, new Anchor(address, 0, 0), Anchor.NONE, 0, IN_FILE);
   }
 
-  static void encode(List<Occurrence> occurrences, Encoder to) {
-    to.putAll(
+  static void encode(List<Occurrence> occurrences, FieldWriter to) {
+    to.writeAll(
         occurrences,
         each -> {
-          each.anchor.encode(to.putText(each.value));
+          each.anchor.encode(to.writeLatin1(each.value));
           each.previous.encode(to);
-          to.putInt(each.line).putLong(each.rank);
+          to.writeI32(each.line).writeI64(each.rank);
         });
   }
 
-  static List<Occurrence> decode(Decoder from) {
-    return from.getAll(
+  static List<Occurrence> decode(FieldReader from) {
+    return from.readAll(
         () ->
             new Occurrence(
-                from.getText(),
+                from.readLatin1(),
                 Anchor.decode(from),
                 Anchor.decode(from),
-                from.getInt(),
-                from.getLong()));
+                from.readI32(),
+                from.readI64()));
   }
 }

@@ -1,5 +1,7 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
@@ -104,7 +106,7 @@ final class OverrideLedger {
                 reverted ? List.of(self) : List.of()));
     localOnly.remove(key);
     if (change.writable()
-        && proposal.encode(new Encoder()).toArray().length <= Proposal.MAX_BYTES) {
+        && proposal.encode(new FieldWriter()).toByteArray().length <= Proposal.MAX_BYTES) {
       pending.put(key, proposal);
       if (!reverted
           && (!change.firstRead() || startedMs == nowMs)
@@ -332,19 +334,20 @@ final class OverrideLedger {
     return false;
   }
 
-  void encode(Encoder to) {
+  void encode(FieldWriter to) {
     for (Map<OpaqueKey, Proposal> changes : List.of(pending, localOnly)) {
-      to.putAll(
+      to.writeAll(
           changes.values(),
           each ->
               each.encode(
-                  to.putName(each.override().scope().name()).putLong(each.override().changedMs())));
+                  to.writeUtf8(each.override().scope().name())
+                      .writeI64(each.override().changedMs())));
     }
   }
 
-  void decode(Decoder from) {
+  void decode(FieldReader from) {
     for (Map<OpaqueKey, Proposal> changes : List.of(pending, localOnly)) {
-      from.getAll(() -> Proposal.decode(new Scope(kind, from.getName()), from.getLong(), from))
+      from.readAll(() -> Proposal.decode(new Scope(kind, from.readUtf8()), from.readI64(), from))
           .forEach(each -> changes.put(each.key(), each));
     }
   }

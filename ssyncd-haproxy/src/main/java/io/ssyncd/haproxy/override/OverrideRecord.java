@@ -1,5 +1,7 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
@@ -18,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * The replicated difference between one server setting or map key and the configuration files.
  *
  * <p>The record's value is {@code version u8 = 1 | key | member | occurrences | configured |
- * alsoReplaces | supersededOn}; see {@link Encoder}. Its key is {@link #recordKey}.
+ * alsoReplaces | supersededOn}; see {@link FieldWriter}. Its key is {@link #recordKey}.
  *
  * @param key a map's key, or a server and its setting, such as {@code web1 state}
  * @param member the member on which the change was made
@@ -53,36 +55,39 @@ record OverrideRecord(
         || opaque.value().at(0) != VERSION) {
       return null;
     }
-    return decode(opaque.key().scope(), opaque.usedMs(), new Decoder(opaque.value().toArray()));
+    return decode(
+        opaque.key().scope(),
+        opaque.usedMs(),
+        new FieldReader("the data", opaque.value().toArray()));
   }
 
-  static OverrideRecord decode(Scope scope, long changedMs, Decoder from) {
-    if (from.getByte() != VERSION) {
+  static OverrideRecord decode(Scope scope, long changedMs, FieldReader from) {
+    if (from.readU8() != VERSION) {
       throw new IllegalArgumentException("an override has an unknown version");
     }
     return new OverrideRecord(
         scope,
-        from.getText(),
-        from.getName(),
+        from.readLatin1(),
+        from.readUtf8(),
         changedMs,
         Occurrence.decode(from),
-        from.getAll(from::getText),
-        from.getAll(from::getLong),
-        from.getAll(from::getName));
+        from.readAll(from::readLatin1),
+        from.readAll(from::readI64),
+        from.readAll(from::readUtf8));
   }
 
-  void encode(Encoder to) {
-    to.putByte(VERSION).putText(key).putName(member);
+  void encode(FieldWriter to) {
+    to.writeU8(VERSION).writeLatin1(key).writeUtf8(member);
     Occurrence.encode(occurrences, to);
-    to.putAll(configured, to::putText)
-        .putAll(alsoReplaces, to::putLong)
-        .putAll(supersededOn, to::putName);
+    to.writeAll(configured, to::writeLatin1)
+        .writeAll(alsoReplaces, to::writeI64)
+        .writeAll(supersededOn, to::writeUtf8);
   }
 
   OpaqueRecord toRecord() {
-    Encoder value = new Encoder();
+    FieldWriter value = new FieldWriter();
     encode(value);
-    return new OpaqueRecord(recordKey(scope, key), changedMs, Bytes.of(value.toArray()));
+    return new OpaqueRecord(recordKey(scope, key), changedMs, Bytes.of(value.toByteArray()));
   }
 
   /**
@@ -136,9 +141,9 @@ record OverrideRecord(
    * Identifies the change without its time, which depends on the estimated offsets of the clocks.
    */
   long changeId() {
-    Encoder bytes = new Encoder().putName(member);
+    FieldWriter bytes = new FieldWriter().writeUtf8(member);
     Occurrence.encode(occurrences, bytes);
-    return ByteBuffer.wrap(sha256(bytes.toArray())).getLong();
+    return ByteBuffer.wrap(sha256(bytes.toByteArray())).getLong();
   }
 
   static boolean isHashed(OpaqueKey key) {
@@ -173,8 +178,9 @@ record OverrideRecord(
   }
 
   private static long hash(List<String> values) {
-    Encoder bytes = new Encoder();
-    return ByteBuffer.wrap(sha256(bytes.putAll(values, bytes::putText).toArray())).getLong();
+    FieldWriter bytes = new FieldWriter();
+    return ByteBuffer.wrap(sha256(bytes.writeAll(values, bytes::writeLatin1).toByteArray()))
+        .getLong();
   }
 
   private static byte[] sha256(byte[] bytes) {

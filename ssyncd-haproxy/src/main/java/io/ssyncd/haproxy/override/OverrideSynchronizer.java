@@ -2,6 +2,8 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.peer.ProposalChannel;
@@ -328,13 +330,14 @@ final class OverrideSynchronizer implements AutoCloseable {
       boolean newCheckpoint = checkpointIsDue || state.needsCheckpoint();
       if (newCheckpoint) {
         checkpointIsDue = true;
-        Encoder contents = StateFiles.newContents().putLong(++checkpoint);
+        FieldWriter contents = StateFiles.newContents().writeI64(++checkpoint);
         state.encodeCheckpoint(contents);
         files.write(StateFiles.checkpoint(checkpoint), contents, /* durable= */ false);
       }
-      Encoder contents = StateFiles.newContents();
+      FieldWriter contents = StateFiles.newContents();
       ledger.encode(contents);
-      state.encode(contents.putLong(checkpoint).putText(started.toString()).putBoolean(written));
+      state.encode(
+          contents.writeI64(checkpoint).writeLatin1(started.toString()).writeBoolean(written));
       // A power loss also ends HAProxy, and the records show which overrides have ended here.
       // Only the pending changes must therefore survive it.
       files.write(StateFiles.STATE, contents, savedPendingChanges || ledger.pendingCount() > 0);
@@ -351,18 +354,18 @@ final class OverrideSynchronizer implements AutoCloseable {
   }
 
   private void load() {
-    Decoder saved = files.read(StateFiles.STATE);
+    FieldReader saved = files.read(StateFiles.STATE);
     if (saved == null) {
       return;
     }
     try {
       ledger.decode(saved);
       savedPendingChanges = ledger.pendingCount() > 0;
-      checkpoint = saved.getLong();
-      String process = saved.getText();
-      boolean wasWritten = saved.getBoolean();
-      Decoder large = files.read(StateFiles.checkpoint(checkpoint));
-      if (large != null && large.getLong() == checkpoint) {
+      checkpoint = saved.readI64();
+      String process = saved.readLatin1();
+      boolean wasWritten = saved.readBoolean();
+      FieldReader large = files.read(StateFiles.checkpoint(checkpoint));
+      if (large != null && large.readI64() == checkpoint) {
         state.decode(large, saved);
         started = Instant.parse(process);
         written = wasWritten;

@@ -1,5 +1,7 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
@@ -26,21 +28,24 @@ record Proposal(Type type, String sender, OverrideRecord override) {
   }
 
   static Proposal of(OpaqueRecord record) {
-    return decode(record.key().scope(), record.usedMs(), new Decoder(record.value().toArray()));
+    return decode(
+        record.key().scope(),
+        record.usedMs(),
+        new FieldReader("the data", record.value().toArray()));
   }
 
-  static Proposal decode(Scope scope, long changedMs, Decoder from) {
-    int type = from.getByte();
+  static Proposal decode(Scope scope, long changedMs, FieldReader from) {
+    int type = from.readU8();
     if (type < 0 || type >= Type.values().length) {
       throw new IllegalArgumentException("a proposal has the unknown type " + type);
     }
     return new Proposal(
-        Type.values()[type], from.getName(), OverrideRecord.decode(scope, changedMs, from));
+        Type.values()[type], from.readUtf8(), OverrideRecord.decode(scope, changedMs, from));
   }
 
   @SuppressWarnings("EnumOrdinal") // See Type.
-  Encoder encode(Encoder to) {
-    override.encode(to.putByte(type.ordinal()).putName(sender));
+  FieldWriter encode(FieldWriter to) {
+    override.encode(to.writeU8(type.ordinal()).writeUtf8(sender));
     return to;
   }
 
@@ -49,6 +54,7 @@ record Proposal(Type type, String sender, OverrideRecord override) {
   }
 
   OpaqueRecord toRecord() {
-    return new OpaqueRecord(key(), override.changedMs(), Bytes.of(encode(new Encoder()).toArray()));
+    return new OpaqueRecord(
+        key(), override.changedMs(), Bytes.of(encode(new FieldWriter()).toByteArray()));
   }
 }

@@ -1,6 +1,8 @@
 package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.readiness.Findings;
 import java.io.IOException;
@@ -170,11 +172,11 @@ interface RuntimeState {
   }
 
   /** Writes the large part of the state. */
-  default void encodeCheckpoint(Encoder to) {}
+  default void encodeCheckpoint(FieldWriter to) {}
 
   /** Writes what the last checkpoint lacks. */
-  void encode(Encoder to);
+  void encode(FieldWriter to);
 
   /** Replaces this state with a saved one of the same process. */
-  void decode(Decoder checkpoint, Decoder from);
+  void decode(FieldReader checkpoint, FieldReader from);
 }

@@ -1,5 +1,7 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
@@ -48,13 +50,13 @@ record ServerInstance(String target, long lastAbsentMs, long foundMs, Cause caus
     return new ServerInstance(target, 0, 0, Cause.LOADED);
   }
 
-  static ServerInstance decode(Decoder from) {
+  static ServerInstance decode(FieldReader from) {
     return new ServerInstance(
-        from.getText(), from.getLong(), from.getLong(), Cause.valueOf(from.getText()));
+        from.readLatin1(), from.readI64(), from.readI64(), Cause.valueOf(from.readLatin1()));
   }
 
-  void encode(Encoder to) {
-    to.putText(target).putLong(lastAbsentMs).putLong(foundMs).putText(cause.name());
+  void encode(FieldWriter to) {
+    to.writeLatin1(target).writeI64(lastAbsentMs).writeI64(foundMs).writeLatin1(cause.name());
   }
 
   /**

@@ -3,6 +3,8 @@ package io.ssyncd.haproxy.override;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.override.RuntimeState.Relevance;
 import io.ssyncd.haproxy.override.ServerInstance.Cause;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.util.List;
@@ -204,46 +206,46 @@ final class ServerSetting {
         : !row.dnsName().isEmpty() || firstAddress.equals(row.address());
   }
 
-  ServerSetting(Decoder from) {
-    backend = new Scope(Kind.HAPROXY_SERVER, from.getName());
-    server = from.getText();
-    name = from.getText();
-    configured = from.getText();
-    firstAddress = from.getText();
-    key = from.getText();
-    value = from.getText();
-    planned = from.getText();
-    awaitsEnabling = from.getBoolean();
+  ServerSetting(FieldReader from) {
+    backend = new Scope(Kind.HAPROXY_SERVER, from.readUtf8());
+    server = from.readLatin1();
+    name = from.readLatin1();
+    configured = from.readLatin1();
+    firstAddress = from.readLatin1();
+    key = from.readLatin1();
+    value = from.readLatin1();
+    planned = from.readLatin1();
+    awaitsEnabling = from.readBoolean();
     // This holds for a state file of release 1.2.0. A later one has a history of its own.
     history = new History(0, false, value, !value.equals(configured), false);
   }
 
-  void encode(Encoder to) {
-    to.putName(backend.name());
-    Stream.of(server, name, configured, firstAddress, key, value, planned).forEach(to::putText);
-    to.putBoolean(awaitsEnabling);
+  void encode(FieldWriter to) {
+    to.writeUtf8(backend.name());
+    Stream.of(server, name, configured, firstAddress, key, value, planned).forEach(to::writeLatin1);
+    to.writeBoolean(awaitsEnabling);
   }
 
   /** Writes the fields that the state files of release 1.2.0 lack. */
-  void encodeHistory(Encoder to) {
-    to.putAll(Stream.ofNullable(instance).toList(), each -> each.encode(to));
-    to.putBoolean(reach == Reach.NONE).putBoolean(unmanaged).putText(commanded);
-    to.putLong(history.changeId()).putBoolean(history.ended()).putText(history.applied());
-    to.putBoolean(history.anyAddress()).putBoolean(history.replaced());
+  void encodeHistory(FieldWriter to) {
+    to.writeAll(Stream.ofNullable(instance).toList(), each -> each.encode(to));
+    to.writeBoolean(reach == Reach.NONE).writeBoolean(unmanaged).writeLatin1(commanded);
+    to.writeI64(history.changeId()).writeBoolean(history.ended()).writeLatin1(history.applied());
+    to.writeBoolean(history.anyAddress()).writeBoolean(history.replaced());
   }
 
-  void decodeHistory(Decoder from) {
+  void decodeHistory(FieldReader from) {
     from.forEachItem(() -> instance = ServerInstance.decode(from));
-    reach = from.getBoolean() ? Reach.NONE : reach;
-    unmanaged = from.getBoolean();
-    commanded = from.getText();
+    reach = from.readBoolean() ? Reach.NONE : reach;
+    unmanaged = from.readBoolean();
+    commanded = from.readLatin1();
     history =
         new History(
-            from.getLong(),
-            from.getBoolean(),
-            from.getText(),
-            from.getBoolean(),
-            from.getBoolean());
+            from.readI64(),
+            from.readBoolean(),
+            from.readLatin1(),
+            from.readBoolean(),
+            from.readBoolean());
   }
 
   void onClockSetBack(long stepMs) {

@@ -1,6 +1,8 @@
 package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.OpaqueKey;
@@ -504,31 +506,31 @@ final class ServerStates implements RuntimeState {
   }
 
   @Override
-  public void encode(Encoder to) {
-    to.putAll(settings.values(), each -> each.encode(to)).putName(readSelection);
+  public void encode(FieldWriter to) {
+    to.writeAll(settings.values(), each -> each.encode(to)).writeUtf8(readSelection);
     settings.values().forEach(each -> each.encodeHistory(to));
-    to.putLong(lastReadMs)
-        .putAll(
+    to.writeI64(lastReadMs)
+        .writeAll(
             removed.entrySet(),
             each ->
-                to.putName(each.getKey().backend().name())
-                    .putText(each.getKey().key())
-                    .putText(each.getValue()));
+                to.writeUtf8(each.getKey().backend().name())
+                    .writeLatin1(each.getKey().key())
+                    .writeLatin1(each.getValue()));
   }
 
   @Override
-  public void decode(Decoder checkpoint, Decoder from) {
-    from.getAll(() -> new ServerSetting(from))
+  public void decode(FieldReader checkpoint, FieldReader from) {
+    from.readAll(() -> new ServerSetting(from))
         .forEach(each -> settings.put(each.fullName() + " " + each.name, each));
-    readSelection = from.getName();
+    readSelection = from.readUtf8();
     if (from.hasRemaining()) {
       settings.values().forEach(each -> each.decodeHistory(from));
-      lastReadMs = from.getLong();
+      lastReadMs = from.readI64();
       from.forEachItem(
           () ->
               removed.put(
-                  new SettingKey(new Scope(config.kind(), from.getName()), from.getText()),
-                  from.getText()));
+                  new SettingKey(new Scope(config.kind(), from.readUtf8()), from.readLatin1()),
+                  from.readLatin1()));
     }
     backends =
         settings.values().stream().map(each -> each.backend.name()).collect(Collectors.toSet());

@@ -2,6 +2,8 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.file.OwnFiles;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Kind;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -38,18 +40,18 @@ final class StateFiles {
     return "checkpoint" + Math.floorMod(number, 2);
   }
 
-  static Encoder newContents() {
-    return new Encoder().putByte(VERSION);
+  static FieldWriter newContents() {
+    return new FieldWriter().writeU8(VERSION);
   }
 
   /** Returns null if the file is missing, or if a power loss has left it incomplete. */
-  @Nullable Decoder read(String name) {
+  @Nullable FieldReader read(String name) {
     try {
       byte[] bytes = Files.readAllBytes(path(name));
       int length = bytes.length - Integer.BYTES;
       if (length > 0 && ByteBuffer.wrap(bytes).getInt(length) == checksum(bytes, length)) {
-        Decoder contents = new Decoder(bytes, length);
-        if (contents.getByte() == VERSION) {
+        FieldReader contents = new FieldReader("the state file", bytes, 0, length);
+        if (contents.readU8() == VERSION) {
           return contents;
         }
       }
@@ -66,14 +68,14 @@ final class StateFiles {
    * Replaces a file. A failure deletes the state file, because outdated contents would turn
    * ssyncd's later writes into operators' changes.
    */
-  void write(String name, Encoder contents, boolean durable) throws IOException {
-    byte[] bytes = contents.toArray();
+  void write(String name, FieldWriter contents, boolean durable) throws IOException {
+    byte[] bytes = contents.toByteArray();
     try {
       OwnFiles.makeDirectory(directory);
       AtomicFile.replace(
           path(name),
           path(name + ".tmp"),
-          contents.putInt(checksum(bytes, bytes.length)).toArray(),
+          contents.writeI32(checksum(bytes, bytes.length)).toByteArray(),
           durable ? AtomicFile.FsyncMode.CONTENT_AND_DIRECTORY : AtomicFile.FsyncMode.NONE);
     } catch (ClosedByInterruptException closing) {
       // The interrupt also prevents further writes to HAProxy, so the old file remains valid.

@@ -2,6 +2,8 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.admin.LoadedFile;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Scope;
 import java.io.IOException;
 import java.time.Instant;
@@ -315,42 +317,42 @@ final class WatchedMap {
     return unsavedKeys == null;
   }
 
-  void encodeCheckpoint(Encoder to) {
-    to.putName(baselineProblem)
-        .putAll(
+  void encodeCheckpoint(FieldWriter to) {
+    to.writeUtf8(baselineProblem)
+        .writeAll(
             Objects.requireNonNull(file).entries(),
-            each -> to.putText(each.key()).putText(each.value()));
+            each -> to.writeLatin1(each.key()).writeLatin1(each.value()));
     encodeKeys(MapFile.changedKeys(file.entries(), entries), to);
     unsavedKeys = new HashSet<>();
   }
 
-  void decodeCheckpoint(Decoder from) {
-    baselineProblem = from.getName();
-    file = new MapFile(from.getAll(() -> MapEntry.unplaced(from.getText(), from.getText())));
+  void decodeCheckpoint(FieldReader from) {
+    baselineProblem = from.readUtf8();
+    file = new MapFile(from.readAll(() -> MapEntry.unplaced(from.readLatin1(), from.readLatin1())));
     entries = file.entries();
     decodeKeys(from);
   }
 
-  void encode(Encoder to) {
+  void encode(FieldWriter to) {
     encodeKeys(Objects.requireNonNull(unsavedKeys), to);
-    to.putAll(plannedKeys, to::putText).putAll(uncertainTexts, to::putText);
+    to.writeAll(plannedKeys, to::writeLatin1).writeAll(uncertainTexts, to::writeLatin1);
   }
 
-  void decode(Decoder from) {
+  void decode(FieldReader from) {
     decodeKeys(from);
-    plannedKeys = Set.copyOf(from.getAll(from::getText));
-    uncertainTexts.addAll(from.getAll(from::getText));
+    plannedKeys = Set.copyOf(from.readAll(from::readLatin1));
+    uncertainTexts.addAll(from.readAll(from::readLatin1));
   }
 
-  private void encodeKeys(Set<String> keys, Encoder to) {
-    to.putAll(
+  private void encodeKeys(Set<String> keys, FieldWriter to) {
+    to.writeAll(
         Objects.requireNonNull(file).occurrences(entries, keys).entrySet(),
-        each -> Occurrence.encode(each.getValue(), to.putText(each.getKey())));
+        each -> Occurrence.encode(each.getValue(), to.writeLatin1(each.getKey())));
   }
 
-  private void decodeKeys(Decoder from) {
+  private void decodeKeys(FieldReader from) {
     Map<String, Optional<List<Occurrence>>> saved = new LinkedHashMap<>();
-    from.forEachItem(() -> saved.put(from.getText(), Optional.of(Occurrence.decode(from))));
+    from.forEachItem(() -> saved.put(from.readLatin1(), Optional.of(Occurrence.decode(from))));
     entries = Objects.requireNonNull(file).merge(entries, saved);
   }
 }

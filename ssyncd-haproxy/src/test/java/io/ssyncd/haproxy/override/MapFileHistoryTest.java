@@ -2,6 +2,8 @@ package io.ssyncd.haproxy.override;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.io.IOException;
@@ -160,9 +162,11 @@ class MapFileHistoryTest {
 
     overrides.keySet().retainAll(Set.of("key7"));
     save("old 1\n", 2 * MapFileWatcher.SETTLE_MS);
-    Encoder checkpoint = new Encoder();
+    FieldWriter checkpoint = new FieldWriter();
     history.encodeCheckpoint(checkpoint);
-    assertThat(new Decoder(checkpoint.toArray()).getInt()).as("saved overrides").isEqualTo(1);
+    assertThat(new FieldReader("the data", checkpoint.toByteArray()).readI32())
+        .as("saved overrides")
+        .isEqualTo(1);
     assertThat(endsAtReload(overrides.get("key7"))).isTrue();
   }
 

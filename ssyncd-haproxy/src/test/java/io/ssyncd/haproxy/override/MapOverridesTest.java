@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.Connector;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -407,18 +409,21 @@ class MapOverridesTest extends OverrideFixture {
 
   @Test
   void aStateWithoutFileHistoriesStillLoads() {
-    Encoder checkpoint =
-        new Encoder().putInt(1).putName("/a.acl").putText("/a.acl").putBoolean(true);
+    FieldWriter checkpoint =
+        new FieldWriter().writeI32(1).writeUtf8("/a.acl").writeLatin1("/a.acl").writeBoolean(true);
     // No baseline problem, one loaded entry, and no changed keys.
-    checkpoint.putName("").putInt(1).putText("key").putText("").putInt(0);
-    Encoder rest = new Encoder().putInt(1).putName("/a.acl").putInt(0).putInt(0).putInt(0);
+    checkpoint.writeUtf8("").writeI32(1).writeLatin1("key").writeLatin1("").writeI32(0);
+    FieldWriter rest =
+        new FieldWriter().writeI32(1).writeUtf8("/a.acl").writeI32(0).writeI32(0).writeI32(0);
     MapStates state =
         new MapStates(
             MemberRuntime.system(),
             new MapGlobs(List.of("*")),
             new RuntimeState.Succession("one", null, false, false));
 
-    state.decode(new Decoder(checkpoint.toArray()), new Decoder(rest.toArray()));
+    state.decode(
+        new FieldReader("the data", checkpoint.toByteArray()),
+        new FieldReader("the data", rest.toByteArray()));
 
     assertThat(state.configured(new Scope(kind(), "/a.acl"), "key")).containsExactly("");
   }

@@ -3,6 +3,8 @@ package io.ssyncd.haproxy.override;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.haproxy.override.BalancerSurvey.Outcome;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
@@ -97,9 +99,10 @@ class ReleasedOverridesTest {
   @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
   void decodesTheMessagesOfOverridesWait(String release) throws IOException {
     Map<String, Bytes> recorded = RecordedBytes.read(release, FILE);
-    assertThat(DeploymentGoal.decode(new Decoder(recorded.get("goal").toArray()))).isEqualTo(GOAL);
-    Decoder outcomes = new Decoder(recorded.get("outcomes").toArray());
-    assertThat(outcomes.getAll(outcomes::getName))
+    assertThat(DeploymentGoal.decode(new FieldReader("the data", recorded.get("goal").toArray())))
+        .isEqualTo(GOAL);
+    FieldReader outcomes = new FieldReader("the data", recorded.get("outcomes").toArray());
+    assertThat(outcomes.readAll(outcomes::readUtf8))
         .allSatisfy(name -> assertThat(Outcome.valueOf(name)).hasToString(name))
         .isNotEmpty();
   }
@@ -134,12 +137,12 @@ class ReleasedOverridesTest {
     samples.put("override", OVERRIDE.toRecord().value());
     TYPES.forEach(type -> samples.put("proposal-" + type, proposal(type).toRecord().value()));
     samples.put("server-override", serverOverride().toRecord().value());
-    samples.put("goal", Bytes.of(GOAL.encode(new Encoder()).toArray()));
-    Encoder outcomes = new Encoder();
-    outcomes.putAll(
+    samples.put("goal", Bytes.of(GOAL.encode(new FieldWriter()).toByteArray()));
+    FieldWriter outcomes = new FieldWriter();
+    outcomes.writeAll(
         Stream.of(Outcome.REACHED, Outcome.PENDING, Outcome.UNKNOWN).map(Enum::name).toList(),
-        outcomes::putName);
-    samples.put("outcomes", Bytes.of(outcomes.toArray()));
+        outcomes::writeUtf8);
+    samples.put("outcomes", Bytes.of(outcomes.toByteArray()));
     return samples;
   }
 }

@@ -3,6 +3,8 @@ package io.ssyncd.haproxy.override;
 import static io.ssyncd.haproxy.override.ServerOverridesTest.show;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
@@ -388,11 +390,12 @@ class ReplacedServersTest extends OverrideFixture {
             MemberRuntime.system(), one.config(), started -> written.getAndSet(true));
     byte[] request =
         new DeploymentGoal("shop", "a", OLD, "ready", false)
-            .encode(new Encoder().putByte(1))
-            .toArray();
+            .encode(new FieldWriter().writeU8(1))
+            .toByteArray();
     try {
       for (String outcome : List.of("PENDING", "REACHED")) {
-        assertThat(new Decoder(survey.respond(request).join()).getName()).isEqualTo(outcome);
+        assertThat(new FieldReader("the data", survey.respond(request).join()).readUtf8())
+            .isEqualTo(outcome);
       }
     } finally {
       survey.close();

@@ -2,12 +2,12 @@ package io.ssyncd.log.atomix;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.server.MemberChangeResult;
 import io.ssyncd.log.concurrent.FailureCause;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;

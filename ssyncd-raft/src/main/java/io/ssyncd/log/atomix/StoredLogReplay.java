@@ -53,8 +53,10 @@ final class StoredLogReplay {
     }
     try (SnapshotFile snapshot = server.snapshotStore().openVerified()) {
       snapshot.read(
-          (atomixPart, state) ->
-              StateMachineAdapter.readSnapshotBody(SnapshotFrame.readHeader(state), state, target));
+          (atomixPart, state) -> {
+            long unused = SnapshotFrame.readHeader(state);
+            StateMachineAdapter.readSnapshotBody(state, target);
+          });
       return snapshot.index();
     }
   }

@@ -2,11 +2,14 @@ package io.ssyncd.log.entry;
 
 import io.ssyncd.log.UnsupportedEntryException;
 import io.ssyncd.log.format.ProtocolLevel;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.internal.Interner;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -22,12 +25,12 @@ final class LogEntryDecoder {
    */
   private static final int MIN_ELEMENT_BYTES = 3;
 
-  private final ByteReader reader;
+  private final FieldReader reader;
   private final Interner interner;
   private Set<Integer> forms = Set.of();
 
   LogEntryDecoder(byte[] entry, Interner interner) {
-    this.reader = new ByteReader(entry, 0, entry.length);
+    this.reader = new FieldReader("the log entry", entry);
     this.interner = interner;
   }
 
@@ -37,16 +40,14 @@ final class LogEntryDecoder {
       reader.requireNoTrailingBytes();
       return entry;
     } catch (IllegalArgumentException cause) {
-      // The constructor of a decoded key, record or entry rejected its arguments, which means that
-      // the log entry is malformed.
       throw new MalformedEntryException(reader.offset(), cause);
     }
   }
 
-  private Entry readEntry() throws MalformedEntryException {
-    int version = reader.readU8("version");
+  private Entry readEntry() {
+    int version = reader.readU8();
     if (version == 0) {
-      throw reader.malformedException("the log entry has the invalid format version 0");
+      throw new IllegalArgumentException("the log entry has the invalid format version 0");
     }
     if (version > EntryCodec.VERSION_WITH_FORMS) {
       throw new UnsupportedEntryException("the log entry has format version " + version);
@@ -54,18 +55,18 @@ final class LogEntryDecoder {
     if (version == EntryCodec.VERSION_WITH_FORMS) {
       forms = readRequiredFormatExtensions();
     }
-    int type = reader.readU8("type");
+    int type = reader.readU8();
     switch (type) {
       case EntryCodec.OPEN:
-        return new Entry.Open(readMemberName(), reader.readUuid("request"));
+        return new Entry.Open(readMemberName(), reader.readUuid());
       case EntryCodec.BATCH:
         return readBatch();
       case EntryCodec.COMMAND:
-        return new Entry.Command(reader.readUuid("request"), readOperation());
+        return new Entry.Command(reader.readUuid(), readOperation());
       case EntryCodec.MARK:
-        return new Entry.Mark(reader.readUuid("request"));
+        return new Entry.Mark(reader.readUuid());
       case EntryCodec.RESTORE:
-        return new Entry.Restore(reader.readUuid("request"), readRestoreStep());
+        return new Entry.Restore(reader.readUuid(), readRestoreStep());
       case EntryCodec.PURGE:
         return readPurge();
       case EntryCodec.SERVICE:
@@ -82,11 +83,11 @@ final class LogEntryDecoder {
    * @throws UnsupportedEntryException if the list names an unknown record kind. The caller must not
    *     skip the entry, because this member would then diverge from the others
    */
-  private Set<Integer> readRequiredFormatExtensions() throws MalformedEntryException {
-    int count = reader.readU8("number of forms");
+  private Set<Integer> readRequiredFormatExtensions() {
+    int count = reader.readU8();
     Set<Integer> all = new HashSet<>();
     for (int i = 0; i < count; i++) {
-      int form = reader.readU8("form");
+      int form = reader.readU8();
       if (form < EntryCodec.FIRST_SERVICE
           && !Kind.isCode(form)
           && !ProtocolLevel.FORMS.contains(form)) {
@@ -98,13 +99,12 @@ final class LogEntryDecoder {
     return all;
   }
 
-  private Entry readPluginStateMachineEntry() throws MalformedEntryException {
+  private Entry readPluginStateMachineEntry() {
     if (forms.size() != 1) {
-      throw reader.malformedException(
+      throw new IllegalArgumentException(
           "the log entry names " + forms.size() + " state machines instead of one");
     }
-    return new Entry.Service(
-        forms.iterator().next(), reader.readBytes(reader.remaining(), "content"));
+    return new Entry.Service(forms.iterator().next(), reader.read(reader.remaining(), Bytes::of));
   }
 
   /**
@@ -112,72 +112,65 @@ final class LogEntryDecoder {
    * declared in the log entry's header, so that a member that does not know it halts. An entry that
    * lacks this declaration is rejected as malformed.
    */
-  private Kind readKind() throws MalformedEntryException {
-    Kind kind = Kind.ofCode(reader.readU8("kind"));
+  private Kind readKind() {
+    Kind kind = Kind.ofCode(reader.readU8());
     if (!kind.isReadByAll() && !forms.contains(kind.code())) {
-      throw reader.malformedException(
+      throw new IllegalArgumentException(
           "record kind " + kind.code() + " is not declared in the log entry's header");
     }
     return kind;
   }
 
-  private String readMemberName() throws MalformedEntryException {
-    String name =
-        interner.name(reader.readString("name of the member whose session changes are replicated"));
+  private String readMemberName() {
+    String name = interner.name(reader.readName());
     if (name.isEmpty()) {
-      throw reader.malformedException(
+      throw new IllegalArgumentException(
           "the log entry must name the member whose session changes are replicated, but the name is"
               + " empty");
     }
     return name;
   }
 
-  private Entry readBatch() throws MalformedEntryException {
+  private Entry readBatch() {
     String ingester = readMemberName();
-    long epoch = reader.readI64("epoch");
-    long sequence = reader.readI64("sequence");
+    long epoch = reader.readI64();
+    long sequence = reader.readI64();
     return new Entry.Batch(ingester, epoch, sequence, readMutations());
   }
 
-  private Entry readPurge() throws MalformedEntryException {
-    int last = reader.readU8("flag that marks the last log entry of a purge");
+  private Entry readPurge() {
+    int last = reader.readU8();
     List<Mutation> deletes = readMutations();
     if (last > 1 || !deletes.stream().allMatch(Mutation.Delete.class::isInstance)) {
-      throw reader.malformedException(
+      throw new IllegalArgumentException(
           "a log entry that purges records may contain only deletions and padding");
     }
-    long padding = reader.readU32("length of the padding");
-    if (padding > reader.remaining()) {
-      throw reader.malformedException(
-          "the log entry declares "
-              + padding
-              + " bytes of padding, but "
-              + reader.remaining()
-              + " bytes remain");
+    int padding = reader.readI32();
+    if (!Arrays.equals(reader.readBytes(padding), new byte[padding])) {
+      throw new IllegalArgumentException("the padding must be zero");
     }
-    reader.requireZeros((int) padding, "padding");
-    return new Entry.Purge(deletes, (int) padding, last == 1);
+    return new Entry.Purge(deletes, padding, last == 1);
   }
 
-  private Entry.RestoreStep readRestoreStep() throws MalformedEntryException {
-    int what = reader.readU8("step");
+  private Entry.RestoreStep readRestoreStep() {
+    int what = reader.readU8();
     switch (what) {
       case EntryCodec.RESTORE_BEGIN:
-        return new Entry.RestoreStep.Begin(reader.readI64("time at which the backup was saved"));
+        return new Entry.RestoreStep.Begin(reader.readI64());
       case EntryCodec.RESTORE_PART:
         int number = readPositiveInt("part number within the backup restore");
         List<Mutation> records = readMutations();
         if (!records.stream().allMatch(Mutation.Put.class::isInstance)) {
-          throw reader.malformedException(
+          throw new IllegalArgumentException(
               "a log entry that restores part of a backup may only insert records");
         }
         return new Entry.RestoreStep.Part(number, records);
       case EntryCodec.RESTORE_END:
-        int parts = (int) reader.readU32("number of parts");
+        int parts = (int) reader.readU32();
         return new Entry.RestoreStep.End(
             parts,
-            reader.readI64("number of records"),
-            reader.readI64("digest of the records"),
+            reader.readI64(),
+            reader.readI64(),
             forms.stream()
                 .filter(Kind::isCode)
                 .map(Kind::ofCode)
@@ -186,25 +179,24 @@ final class LogEntryDecoder {
       case EntryCodec.RESTORE_ABANDON:
         return new Entry.RestoreStep.Abandon();
       default:
-        throw reader.malformedException("the backup restore step code " + what + " is unknown");
+        throw new IllegalArgumentException("the backup restore step code " + what + " is unknown");
     }
   }
 
-  private int readPositiveInt(String fieldDescription) throws MalformedEntryException {
-    long number = reader.readU32(fieldDescription);
+  private int readPositiveInt(String fieldDescription) {
+    long number = reader.readU32();
     if (number < 1 || number > Integer.MAX_VALUE) {
-      throw reader.malformedException(fieldDescription + " is " + number);
+      throw new IllegalArgumentException(fieldDescription + " is " + number);
     }
     return (int) number;
   }
 
-  private List<Mutation> readMutations() throws MalformedEntryException {
+  private List<Mutation> readMutations() {
     Scope[] scopes = new Scope[readBoundedCount("scopes", EntryCodec.MAX_SCOPES)];
     Mutation[] mutations = new Mutation[readBoundedCount("mutations", EntryCodec.MAX_MUTATIONS)];
     for (int i = 0; i < scopes.length; i++) {
       Kind kind = readKind();
-      scopes[i] =
-          new Scope(kind, interner.name(reader.readString("name of the farm, table or map")));
+      scopes[i] = new Scope(kind, interner.name(reader.readName()));
     }
     for (int i = 0; i < mutations.length; i++) {
       mutations[i] = readMutation(scopes);
@@ -212,11 +204,10 @@ final class LogEntryDecoder {
     return List.of(mutations);
   }
 
-  private int readBoundedCount(String itemDescription, int maxCount)
-      throws MalformedEntryException {
-    int count = reader.readU16("number of " + itemDescription);
+  private int readBoundedCount(String itemDescription, int maxCount) {
+    int count = reader.readU16();
     if (count > maxCount || count * MIN_ELEMENT_BYTES > reader.remaining()) {
-      throw reader.malformedException(
+      throw new IllegalArgumentException(
           "the batch declares "
               + count
               + " "
@@ -228,11 +219,11 @@ final class LogEntryDecoder {
     return count;
   }
 
-  private Mutation readMutation(Scope[] scopes) throws MalformedEntryException {
-    int what = reader.readU8("mutation");
-    int position = reader.readU16("index of the mutation's farm, table or map");
+  private Mutation readMutation(Scope[] scopes) {
+    int what = reader.readU8();
+    int position = reader.readU16();
     if (position >= scopes.length) {
-      throw reader.malformedException(
+      throw new IllegalArgumentException(
           "a mutation refers to farm, table or map number "
               + position
               + ", but the batch lists only "
@@ -247,42 +238,43 @@ final class LogEntryDecoder {
         return new Mutation.Delete(RecordCodec.readKey(scope, reader));
       case EntryCodec.EVICT:
         if (!forms.contains(EntryCodec.EVICTIONS)) {
-          throw reader.malformedException("evictions are not declared in the log entry's header");
+          throw new IllegalArgumentException(
+              "evictions are not declared in the log entry's header");
         }
         return new Mutation.Delete(RecordCodec.readKey(scope, reader), /* evicted= */ true);
       case EntryCodec.CLEAR_SCOPE:
         return new Mutation.ClearScope(scope);
       default:
-        throw reader.malformedException("the mutation code " + what + " is unknown");
+        throw new IllegalArgumentException("the mutation code " + what + " is unknown");
     }
   }
 
-  private Entry.Operation readOperation() throws MalformedEntryException {
-    int what = reader.readU8("operation");
+  private Entry.Operation readOperation() {
+    int what = reader.readU8();
     Kind kind = readKind();
     switch (what) {
       case EntryCodec.START_FEED:
-        return new Entry.Operation.StartFeed(new Feed(kind, readName("feed")));
+        return new Entry.Operation.StartFeed(new Feed(kind, readName()));
       case EntryCodec.STOP_FEED:
-        return new Entry.Operation.StopFeed(new Feed(kind, readName("feed")));
+        return new Entry.Operation.StopFeed(new Feed(kind, readName()));
       case EntryCodec.CLEAR:
         return new Entry.Operation.Clear(kind, readOptionalScope(kind));
       default:
-        throw reader.malformedException("the operation code " + what + " is unknown");
+        throw new IllegalArgumentException("the operation code " + what + " is unknown");
     }
   }
 
-  private @Nullable Scope readOptionalScope(Kind kind) throws MalformedEntryException {
-    int present = reader.readU8("flag that says whether a farm, table or map is named");
+  private @Nullable Scope readOptionalScope(Kind kind) {
+    int present = reader.readU8();
     if (present > 1) {
-      throw reader.malformedException(
+      throw new IllegalArgumentException(
           "the flag that says whether a farm, table or map is named must be 0 or 1, but is "
               + present);
     }
-    return present == 1 ? new Scope(kind, readName("scope")) : null;
+    return present == 1 ? new Scope(kind, readName()) : null;
   }
 
-  private String readName(String fieldDescription) throws MalformedEntryException {
-    return interner.name(reader.readString("name of the " + fieldDescription));
+  private String readName() {
+    return interner.name(reader.readName());
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.log.entry;
 
+import io.ssyncd.log.io.FieldReader;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
@@ -233,42 +234,49 @@ public final class RecordCodec {
   public static SessionRecord read(
       Scope scope, byte[] from, int offset, int length, @Nullable Interner interner)
       throws MalformedEntryException {
-    ByteReader reader = new ByteReader(from, offset, length);
-    SessionRecord record = read(scope, reader, interner);
-    reader.requireNoTrailingBytes();
-    return record;
+    FieldReader reader = new FieldReader("the record", from, offset, length);
+    try {
+      SessionRecord record = read(scope, reader, interner);
+      reader.requireNoTrailingBytes();
+      return record;
+    } catch (IllegalArgumentException cause) {
+      throw new MalformedEntryException(reader.offset(), cause);
+    }
   }
 
-  static SessionRecord read(Scope scope, ByteReader from, @Nullable Interner interner)
-      throws MalformedEntryException {
+  static SessionRecord read(Scope scope, FieldReader from, @Nullable Interner interner) {
     if (scope.kind() == Kind.HTTP) {
       HttpKey key = readHttpKey(scope, from);
-      long backend = from.readU32("backend");
-      Bytes address = from.readBytes(from.readU8("length of the address"), "address");
+      long backend = from.readU32();
+      Bytes address = from.read(from.readU8(), Bytes::of);
       Bytes shared = interner == null ? address : interner.address(address);
-      return new HttpSession(key, backend, shared, from.readI64("time of last access"));
+      return new HttpSession(key, backend, shared, from.readI64());
     }
     if (scope.kind() != Kind.RECENT) {
       OpaqueKey key = readOpaqueKey(scope, from);
-      long usedMs = from.readI64("time of last use");
-      int length = from.readU16("length of the value");
+      long usedMs = from.readI64();
+      int length = from.readU16();
       if (length > OpaqueRecord.MAX_VALUE_BYTES) {
-        throw from.malformedException(
+        throw new IllegalArgumentException(
             "the record's value has an invalid length of " + length + " bytes");
       }
-      return new OpaqueRecord(key, usedMs, from.readBytes(length, "value"));
+      return new OpaqueRecord(key, usedMs, from.read(length, Bytes::of));
     }
     RecentKey key = readRecentKey(scope, from);
-    int ttl = from.readU8("ttl");
-    int stamps = from.readU16("number of stamps");
+    int ttl = from.readU8();
+    int stamps = from.readU16();
     if (stamps == 0 || stamps > RecentEntry.MAX_STAMPS) {
-      throw from.malformedException(
+      throw new IllegalArgumentException(
           "the xt_recent entry has an invalid number of timestamps: " + stamps);
     }
-    return new RecentEntry(key, ttl, from.readLongs(stamps, "stamps"));
+    long[] times = new long[stamps];
+    for (int i = 0; i < stamps; i++) {
+      times[i] = from.readI64();
+    }
+    return new RecentEntry(key, ttl, times);
   }
 
-  static SessionKey readKey(Scope scope, ByteReader from) throws MalformedEntryException {
+  static SessionKey readKey(Scope scope, FieldReader from) {
     return switch (scope.kind()) {
       case HTTP -> readHttpKey(scope, from);
       case RECENT -> readRecentKey(scope, from);
@@ -276,32 +284,31 @@ public final class RecordCodec {
     };
   }
 
-  private static OpaqueKey readOpaqueKey(Scope scope, ByteReader from)
-      throws MalformedEntryException {
-    int length = from.readU8("length of the key");
+  private static OpaqueKey readOpaqueKey(Scope scope, FieldReader from) {
+    int length = from.readU8();
     if (length == 0) {
-      throw from.malformedException("the record's key is empty");
+      throw new IllegalArgumentException("the record's key is empty");
     }
-    return new OpaqueKey(scope, from.readBytes(length, "key"));
+    return new OpaqueKey(scope, from.read(length, Bytes::of));
   }
 
-  private static HttpKey readHttpKey(Scope scope, ByteReader from) throws MalformedEntryException {
-    long listener = from.readU32("listener");
-    long service = from.readU32("service");
-    int length = from.readU8("length of the key");
+  private static HttpKey readHttpKey(Scope scope, FieldReader from) {
+    long listener = from.readU32();
+    long service = from.readU32();
+    int length = from.readU8();
     if (length == 0) {
-      throw from.malformedException("the record's key is empty");
+      throw new IllegalArgumentException("the record's key is empty");
     }
-    return new HttpKey(scope.name(), listener, service, from.readBytes(length, "key"));
+    return new HttpKey(scope.name(), listener, service, from.read(length, Bytes::of));
   }
 
-  private static RecentKey readRecentKey(Scope scope, ByteReader from)
-      throws MalformedEntryException {
-    int length = from.readU8("length of the address");
+  private static RecentKey readRecentKey(Scope scope, FieldReader from) {
+    int length = from.readU8();
     if (length != 4 && length != 16) {
-      throw from.malformedException("the IP address has " + length + " bytes instead of 4 or 16");
+      throw new IllegalArgumentException(
+          "the IP address has " + length + " bytes instead of 4 or 16");
     }
-    return new RecentKey(scope.name(), from.readBytes(length, "address"));
+    return new RecentKey(scope.name(), from.read(length, Bytes::of));
   }
 
   private static void writeLengthPrefixed(Bytes bytes, ByteBuffer to) {

@@ -2,8 +2,8 @@ package io.ssyncd.node.leader;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 

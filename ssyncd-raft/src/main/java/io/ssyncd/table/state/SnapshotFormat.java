@@ -7,7 +7,7 @@ import java.util.zip.CRC32C;
  * Names are UTF-8 with a one-byte length prefix. The fields are, in order:
  *
  * <ul>
- *   <li>{@code magic "SSYNCDT1" | version u16 = 1, 2 or 3}
+ *   <li>{@code magic "SSYNCDT1" | version u16 = 2 or 3}
  *   <li>Codes of the optional formats in use, from version 3: {@code n u8, code u8[n]}; see {@link
  *       io.ssyncd.log.entry.EntryCodec}
  *   <li>{@code appliedIndex i64 | epoch i64 | sequence i64 | 0 u8, or 1 u8 and the name of the
@@ -21,8 +21,8 @@ import java.util.zip.CRC32C;
  *       | hash of the name i32 | atMs i64}
  *   <li>Digest checkpoints, at most 16, oldest first: {@code n u32, each: request u64 u64 | index
  *       i64 | digest u64}
- *   <li>Staged restore, from version 2: {@code 0 u8, or 1 u8 | request u64 u64 | savedAtMs i64 |
- *       parts u32 | scopes}
+ *   <li>Staged restore: {@code 0 u8, or 1 u8 | request u64 u64 | savedAtMs i64 | parts u32 |
+ *       scopes}
  *   <li>Scopes (farms, tables and maps): {@code n u32, each: kind u8 | name | n u32, at least 1,
  *       each: length u16 | record}
  *   <li>Eviction times, if the format {@link io.ssyncd.log.entry.EntryCodec#EVICTIONS} is in use:
@@ -36,7 +36,7 @@ final class SnapshotFormat {
   /** The ASCII text "SSYNCDT1", with which every snapshot starts. */
   static final long MAGIC = 0x5353_594E_4344_5431L;
 
-  /** The version that is written. Stored snapshots can also have versions 1 and 2. */
+  /** The version that is written. Stored snapshots can also have version 2. */
   static final int VERSION = 3;
 
   static final int BUFFER_BYTES = 64 * 1024;

@@ -59,11 +59,11 @@ final class SnapshotReader {
       throw from.corruptionError("the data is not a snapshot of ssyncd's replicated state");
     }
     int version = from.readU16("version");
-    if (version < 1 || version > SnapshotFormat.VERSION) {
+    if (version < 2 || version > SnapshotFormat.VERSION) {
       throw from.corruptionError(
           "the snapshot has format version "
               + version
-              + ", but this release reads versions up to "
+              + ", but this release reads versions 2 to "
               + SnapshotFormat.VERSION);
     }
     boolean forms = version > 2;
@@ -81,9 +81,7 @@ final class SnapshotReader {
     readRequestDeduplicationTable();
     readClearOrPurgeTimes();
     readDigestCheckpoints();
-    if (version > 1) {
-      readRestoreInProgress();
-    }
+    readRestoreInProgress();
     readRecordsOfAllScopes(state.scopes);
     if (state.forms.contains(EntryCodec.EVICTIONS)) {
       readEvictionTimes();

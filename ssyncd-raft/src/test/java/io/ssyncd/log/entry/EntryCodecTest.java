@@ -287,7 +287,7 @@ class EntryCodecTest {
     padded[padded.length - 1] = 1;
     assertThatThrownBy(() -> EntryCodec.decode(padded))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContainingAll("\"padding\"", "zero");
+        .hasMessageContainingAll("padding", "zero");
     byte[] short10 = EntryCodec.encode(new Entry.Purge(List.of(), 10, true));
     assertThatThrownBy(() -> EntryCodec.decode(Arrays.copyOf(short10, short10.length - 1)))
         .isInstanceOf(MalformedEntryException.class);
@@ -315,7 +315,7 @@ class EntryCodecTest {
     bytes[3] = (byte) 0xFF;
     assertThatThrownBy(() -> EntryCodec.decode(bytes))
         .isInstanceOf(MalformedEntryException.class)
-        .hasMessageContaining("UTF-8 (at byte 3)");
+        .hasMessageContaining("not valid UTF-8");
   }
 
   @Test

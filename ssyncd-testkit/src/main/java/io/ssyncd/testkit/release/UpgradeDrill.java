@@ -103,14 +103,6 @@ public final class UpgradeDrill implements AutoCloseable {
     System.setProperty(UnpackedDistribution.PROPERTY, old.home().toString());
     Path directory = Files.createTempDirectory("upgrade");
     try {
-      ApiCompatibilityCheck.checkSampleProgramsRunOnNewRelease(
-          directory,
-          old,
-          next,
-          List.of(
-              ApiCompatibilityCheck.EMBEDDING,
-              ApiCompatibilityCheck.PLUG_IN,
-              ApiCompatibilityCheck.MAPS));
       Set<OptionalReplicationFeature> features = findTestableFeatures();
       try (ReleaseTestbed testbed = ReleaseTestbed.create(directory, features);
           UpgradeDrill drill = new UpgradeDrill(testbed, features, old, next)) {

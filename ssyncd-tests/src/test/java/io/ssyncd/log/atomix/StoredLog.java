@@ -42,7 +42,7 @@ record StoredLog(LogConfig config) {
     }
     DataInputStream from =
         new DataInputStream(new ByteArrayInputStream(bytes, begin, bytes.length - begin));
-    assertThat(SnapshotFrame.readHeader(from).hasMemberList()).isTrue();
+    assertThat(SnapshotFrame.readHeader(from)).isPositive();
     DataInputStream in = new DataInputStream(new SnapshotFrame.ChunkReader(from));
     in.skipNBytes(in.readInt());
     table.readSnapshot(in);

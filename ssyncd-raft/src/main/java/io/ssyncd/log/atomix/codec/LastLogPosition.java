@@ -1,5 +1,8 @@
 package io.ssyncd.log.atomix.codec;
 
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
+
 /**
  * The term and index of the last entry in a Raft log.
  *

@@ -1,12 +1,12 @@
 package io.ssyncd.log.atomix.formation;
 
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.ClusterStateResponse;
 import io.ssyncd.log.atomix.roster.FormationVote;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.formation;
 
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -1,9 +1,10 @@
 package io.ssyncd.log.atomix.pair;
 
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.atomix.codec.MemberFields;
 import io.ssyncd.log.atomix.roster.MemberList;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Collections;
@@ -56,12 +57,13 @@ public record Introduced(
   public byte[] encode() {
     byte[] textBytes = text.getBytes(StandardCharsets.UTF_8);
     int length = Math.min(textBytes.length, MAX_TEXT_BYTES);
-    return new FieldWriter()
-        .writeU8(VERSION)
-        .writeU8(code.ordinal())
-        .writeName(cluster)
-        .writeName(name)
-        .writeMembers(members)
+    FieldWriter to =
+        new FieldWriter()
+            .writeU8(VERSION)
+            .writeU8(code.ordinal())
+            .writeName(cluster)
+            .writeName(name);
+    return MemberFields.writeAll(to, members)
         .writeU16(length)
         .writeBytes(Arrays.copyOf(textBytes, length))
         .toByteArray();
@@ -79,7 +81,7 @@ public record Introduced(
         from.readEnum(Code.values()),
         from.readName(),
         from.readName(),
-        from.readMembers(),
+        MemberFields.readAll(from),
         from.readString(from.readU16()));
   }
 }

@@ -1,8 +1,9 @@
 package io.ssyncd.log.atomix.pair;
 
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.atomix.codec.MemberFields;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.util.Optional;
 
 /**
@@ -28,7 +29,7 @@ public record Introduction(Optional<String> cluster, String name, MemberAddress 
   public byte[] encode() {
     FieldWriter to = new FieldWriter().writeU8(VERSION).writeBoolean(cluster.isPresent());
     cluster.ifPresent(to::writeName);
-    return to.writeMember(name, address).toByteArray();
+    return MemberFields.write(to, name, address).toByteArray();
   }
 
   /**
@@ -42,6 +43,6 @@ public record Introduction(Optional<String> cluster, String name, MemberAddress 
     return new Introduction(
         from.readBoolean() ? Optional.of(from.readName()) : Optional.empty(),
         from.readName(),
-        from.readAddress());
+        MemberFields.readAddress(from));
   }
 }

@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.peers;
 
 import io.ssyncd.log.ReplicatedLog;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 
 /**
  * A probe request or response between two members. It is encoded as a version byte, the three

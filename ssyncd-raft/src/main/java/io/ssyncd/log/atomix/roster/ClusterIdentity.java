@@ -1,9 +1,9 @@
 package io.ssyncd.log.atomix.roster;
 
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.TreeMap;

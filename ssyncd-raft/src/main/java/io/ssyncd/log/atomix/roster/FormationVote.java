@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.roster;
 
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import org.jspecify.annotations.Nullable;
 
 /**

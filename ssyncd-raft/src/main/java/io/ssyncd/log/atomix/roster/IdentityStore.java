@@ -1,8 +1,8 @@
 package io.ssyncd.log.atomix.roster;
 
 import io.ssyncd.log.atomix.base.ChecksummedFile;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import org.jspecify.annotations.Nullable;

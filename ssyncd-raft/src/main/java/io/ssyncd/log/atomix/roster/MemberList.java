@@ -2,8 +2,9 @@ package io.ssyncd.log.atomix.roster;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.atomix.codec.MemberFields;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.util.Collections;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -71,7 +72,8 @@ public record MemberList(long index, SortedMap<String, MemberAddress> members) {
   }
 
   public byte[] encode() {
-    return new FieldWriter().writeU8(VERSION).writeI64(index).writeMembers(members).toByteArray();
+    return MemberFields.writeAll(new FieldWriter().writeU8(VERSION).writeI64(index), members)
+        .toByteArray();
   }
 
   /**
@@ -81,7 +83,7 @@ public record MemberList(long index, SortedMap<String, MemberAddress> members) {
    */
   public static MemberList decode(byte[] bytes) {
     FieldReader from = new FieldReader("the member list", bytes, MAX_BYTES).requireVersion(VERSION);
-    MemberList memberList = new MemberList(from.readI64(), from.readMembers());
+    MemberList memberList = new MemberList(from.readI64(), MemberFields.readAll(from));
     from.requireNoTrailingBytes();
     return memberList;
   }

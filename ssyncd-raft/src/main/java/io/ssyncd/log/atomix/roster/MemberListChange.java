@@ -1,8 +1,9 @@
 package io.ssyncd.log.atomix.roster;
 
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
+import io.ssyncd.log.atomix.codec.MemberFields;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.util.Optional;
 import java.util.SortedMap;
 
@@ -43,11 +44,11 @@ public sealed interface MemberListChange {
   default byte[] encode() {
     FieldWriter to = new FieldWriter().writeU8(VERSION);
     if (this instanceof AddOrUpdateMember put) {
-      to.writeU8(1).writeMember(put.name(), put.address());
+      MemberFields.write(to.writeU8(1), put.name(), put.address());
     } else if (this instanceof RemoveMember remove) {
       to.writeU8(2).writeName(remove.name());
     } else if (this instanceof Initialize begin) {
-      to.writeU8(3).writeMembers(begin.members());
+      MemberFields.writeAll(to.writeU8(3), begin.members());
     } else if (this instanceof AdoptIdentity adopt) {
       ClusterIdentity.write(adopt.identity(), to.writeU8(4));
     }
@@ -65,9 +66,9 @@ public sealed interface MemberListChange {
     int code = from.readU8();
     MemberListChange change =
         switch (code) {
-          case 1 -> new AddOrUpdateMember(from.readName(), from.readAddress());
+          case 1 -> new AddOrUpdateMember(from.readName(), MemberFields.readAddress(from));
           case 2 -> new RemoveMember(from.readName());
-          case 3 -> new Initialize(from.readMembers());
+          case 3 -> new Initialize(MemberFields.readAll(from));
           case 4 ->
               new AdoptIdentity(
                   Optional.ofNullable(ClusterIdentity.read(from))

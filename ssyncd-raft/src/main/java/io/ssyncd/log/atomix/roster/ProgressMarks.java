@@ -2,9 +2,9 @@ package io.ssyncd.log.atomix.roster;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.base.ChecksummedFile;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.Map;

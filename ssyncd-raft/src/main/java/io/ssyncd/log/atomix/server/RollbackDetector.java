@@ -2,13 +2,13 @@ package io.ssyncd.log.atomix.server;
 
 import io.atomix.protocols.raft.impl.RaftContext;
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.atomix.codec.FieldReader;
-import io.ssyncd.log.atomix.codec.FieldWriter;
 import io.ssyncd.log.atomix.guard.ElectionEligibility;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.ProgressMarks;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;

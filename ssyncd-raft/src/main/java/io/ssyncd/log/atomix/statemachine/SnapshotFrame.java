@@ -19,7 +19,7 @@ import java.util.zip.CRC32C;
  *   <li>An end marker: an empty chunk with the total size.
  * </ul>
  *
- * <p>Since version 2, the payload starts with a length-prefixed {@link MemberList}.
+ * <p>The payload starts with a length-prefixed {@link MemberList}.
  */
 public final class SnapshotFrame {
   /**
@@ -42,17 +42,8 @@ public final class SnapshotFrame {
     to.writeLong(lastAppliedIndex);
   }
 
-  /**
-   * The decoded header of a snapshot.
-   *
-   * @param hasMemberList whether the payload starts with the member list
-   * @param lastAppliedIndex the last index that the state machine had applied
-   */
-  public record Header(boolean hasMemberList, long lastAppliedIndex) {}
-
-  /** Reads the header, and validates its magic number and version. */
-  public static Header readHeader(DataInputStream from) throws IOException {
-
+  /** Validates the header, and returns the last index that the state machine had applied. */
+  public static long readHeader(DataInputStream from) throws IOException {
     int magic = from.readInt();
     if (magic != MAGIC) {
       throw new IOException(
@@ -60,13 +51,14 @@ public final class SnapshotFrame {
               "the snapshot begins with %08x, which is not ssyncd's magic number", magic));
     }
     int version = from.readInt();
-    if (version < 1 || version > VERSION) {
+    if (version != VERSION) {
       throw new IOException(
           "the snapshot has format version "
               + version
-              + ", but this release reads only versions 1 and 2");
+              + ", but this release reads only "
+              + VERSION);
     }
-    return new Header(version >= 2, from.readLong());
+    return from.readLong();
   }
 
   /**

@@ -167,19 +167,16 @@ public final class StateMachineAdapter {
    * Replaces the state with that of a {@link SnapshotFrame}. The caller must halt after a failure.
    */
   public void restoreSnapshot(DataInputStream from) throws IOException {
-    SnapshotFrame.Header header = SnapshotFrame.readHeader(from);
-    MemberList memberList = readSnapshotBody(header, from, machine);
-    if (memberList != null) {
-      membership.replaceMemberListIfNewer(memberList);
-    }
-    applied.advanceTo(header.lastAppliedIndex());
+    long lastAppliedIndex = SnapshotFrame.readHeader(from);
+    membership.replaceMemberListIfNewer(readSnapshotBody(from, machine));
+    applied.advanceTo(lastAppliedIndex);
   }
 
-  /** Loads the state that follows a snapshot's header, and returns its member list, if any. */
-  public static @Nullable MemberList readSnapshotBody(
-      SnapshotFrame.Header header, DataInputStream from, StateMachine target) throws IOException {
+  /** Loads the state that follows a snapshot's header, and returns its member list. */
+  public static MemberList readSnapshotBody(DataInputStream from, StateMachine target)
+      throws IOException {
     SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(from);
-    MemberList memberList = header.hasMemberList() ? readMemberList(in) : null;
+    MemberList memberList = readMemberList(in);
     target.readSnapshot(in);
     in.skipAndVerifyRemainingBytes();
     return memberList;

@@ -89,7 +89,7 @@ public final class SnapshotFile implements Closeable {
   public int verify() throws IOException {
     return read(
         (atomixPart, state) -> {
-          SnapshotFrame.Header unused = SnapshotFrame.readHeader(state);
+          long unused = SnapshotFrame.readHeader(state);
           new SnapshotFrame.ChunkReader(state).skipAndVerifyRemainingBytes();
         });
   }

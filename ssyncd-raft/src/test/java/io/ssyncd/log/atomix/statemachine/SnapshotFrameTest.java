@@ -30,7 +30,7 @@ class SnapshotFrameTest {
 
   private static byte[] read(byte[] frame) throws IOException {
     DataInputStream buffer = new DataInputStream(new ByteArrayInputStream(frame));
-    assertThat(SnapshotFrame.readHeader(buffer)).isEqualTo(new SnapshotFrame.Header(true, 42));
+    assertThat(SnapshotFrame.readHeader(buffer)).isEqualTo(42);
     SnapshotFrame.ChunkReader in = new SnapshotFrame.ChunkReader(buffer);
     return in.readAllBytes();
   }

@@ -1,10 +1,10 @@
-package io.ssyncd.log.atomix.codec;
+package io.ssyncd.log.io;
 
-import io.ssyncd.log.LogConfig.MemberAddress;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.SortedMap;
+import java.util.Collection;
+import java.util.function.Consumer;
 
 /**
  * Writes the big-endian fields of ssyncd's own small messages and log entries, for {@link
@@ -51,18 +51,22 @@ public final class FieldWriter {
     return writeU8(bytes.length).writeBytes(bytes);
   }
 
-  /** Writes a member as {@code name | host | port u16 | witness u8}. */
-  public FieldWriter writeMember(String name, MemberAddress address) {
-    return writeName(name)
-        .writeName(address.host())
-        .writeU16(address.port())
-        .writeBoolean(address.witness());
+  /** Writes a text of any length, after its size as {@code u32}. */
+  public FieldWriter writeUtf8(String text) {
+    byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
+    return writeI32(bytes.length).writeBytes(bytes);
   }
 
-  /** Writes a one-byte member count, followed by the members. */
-  public FieldWriter writeMembers(SortedMap<String, MemberAddress> members) {
-    writeU8(members.size());
-    members.forEach(this::writeMember);
+  /** Likewise for a text whose characters stand for bytes, such as one from HAProxy. */
+  public FieldWriter writeLatin1(String text) {
+    byte[] bytes = text.getBytes(StandardCharsets.ISO_8859_1);
+    return writeI32(bytes.length).writeBytes(bytes);
+  }
+
+  /** Writes the number of items as {@code u32}, and then each item. */
+  public <T> FieldWriter writeAll(Collection<T> items, Consumer<T> writeItem) {
+    writeI32(items.size());
+    items.forEach(writeItem);
     return this;
   }
 
