@@ -1,4 +1,5 @@
 import io.ssyncd.data.DatasetDriver;
+import java.util.List;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.disk.DatasetDriverFactory;
@@ -30,7 +31,7 @@ final class InUnit {
 
   private static DatasetDriver open(String kind, String top) throws IOException {
     Dataset.FileSystem system = Dataset.FileSystem.valueOf(kind.toUpperCase(Locale.ROOT));
-    DatasetDriver driver = DatasetDriverFactory.create(new Dataset("www", system, top + "/www", top + "/copies"));
+    DatasetDriver driver = DatasetDriverFactory.create(new Dataset("www", system, top + "/www", top + "/copies", List.of()));
     driver.checkHostRequirements();
     driver.recoverInterruptedOperations(1);
     return driver;

@@ -79,7 +79,7 @@ class TwoPools {
 
   static DatasetDriver open(String top) throws IOException {
     DatasetDriver driver =
-        DatasetDriverFactory.create(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies"));
+        DatasetDriverFactory.create(new Dataset("www", Dataset.FileSystem.ZFS, top + "/www", top + "/copies", List.of()));
     driver.checkHostRequirements();
     driver.recoverInterruptedOperations(1);
     return driver;

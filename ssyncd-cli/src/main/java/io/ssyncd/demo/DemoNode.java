@@ -53,7 +53,9 @@ final class DemoNode implements AutoCloseable {
         new PoundEndpoints(
             its -> PoundLinkConfig.of(its).withSocketDirectory(sockets),
             Map.of(farm.name(), poundCfg),
-            "");
+            "",
+            Map.of(),
+            Optional.empty());
     SyncNode node = new SyncNode(config, log, List.of(endpoints));
     DemoNode started = new DemoNode(name, pound, log, node);
     try {

@@ -48,11 +48,6 @@ public record Dataset(
     unreplicatedPaths = List.copyOf(unreplicatedPaths);
   }
 
-  /** Creates the configuration of a dataset that has no unreplicated paths. */
-  public Dataset(String name, FileSystem fileSystem, String live, String copies) {
-    this(name, fileSystem, live, copies, List.of());
-  }
-
   /**
    * Returns whether the configuration lists {@code path}, or one of its parent directories, in
    * {@link #unreplicatedPaths}.

@@ -20,12 +20,6 @@ public record OverwrittenLocalEdit(
     long previousVersion,
     long overwritingVersion,
     String undoneOwnerAndMode) {
-  /** Creates the record for an edit that has a conflict copy. */
-  public OverwrittenLocalEdit(
-      String path, String copy, OverwriteCause cause, long base, long version) {
-    this(path, copy, cause, base, version, "");
-  }
-
   public boolean hasConflictCopy() {
     return undoneOwnerAndMode.isEmpty();
   }

@@ -174,7 +174,7 @@ public record NodeConfig(
      * and kernel only when it becomes the leader.
      */
     public static final Materialise ON_PROMOTION =
-        new Materialise(Set.of(), Map.of(), Map.of(), 10);
+        new Materialise(Set.of(), Map.of(), Map.of(), 10, Set.of());
 
     /**
      * Returns settings with which a follower continuously writes records of the given kinds to its
@@ -187,19 +187,6 @@ public record NodeConfig(
               .filter(Kind::isWrittenOnCommit)
               .collect(Collectors.toMap(kind -> kind, kind -> Duration.ZERO));
       return new Materialise(kinds, Map.of(), pauses, ON_PROMOTION.cpuPercent, pauses.keySet());
-    }
-
-    /**
-     * Creates settings whose CPU limit applies to all record kinds.
-     *
-     * @hidden
-     */
-    public Materialise(
-        Set<Kind> kinds,
-        Map<Feed, Boolean> exceptions,
-        Map<Kind, Duration> pauses,
-        int cpuPercent) {
-      this(kinds, exceptions, pauses, cpuPercent, Set.of());
     }
 
     public Materialise {
@@ -418,33 +405,6 @@ public record NodeConfig(
         throw new IllegalArgumentException(
             "the path must start with a slash, and have up to 2048 ASCII characters and no space");
       }
-    }
-
-    /**
-     * Creates a probe of all balancers.
-     *
-     * @hidden
-     */
-    public Probe(
-        String name,
-        Type type,
-        Optional<InetAddress> vip,
-        int port,
-        String host,
-        String path,
-        List<Integer> statuses,
-        Duration timeout) {
-      this(
-          name,
-          type,
-          vip,
-          port,
-          host,
-          path,
-          statuses,
-          timeout,
-          /* standbys= */ true,
-          ProxyProtocol.NONE);
     }
 
     /**

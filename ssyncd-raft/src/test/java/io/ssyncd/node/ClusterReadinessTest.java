@@ -52,7 +52,8 @@ class ClusterReadinessTest {
             Set.of(Kind.HTTP, Kind.RECENT),
             Map.of(),
             Map.of(Kind.HTTP, pause, Kind.RECENT, pause),
-            100);
+            100,
+            Set.of());
   }
 
   @AfterEach

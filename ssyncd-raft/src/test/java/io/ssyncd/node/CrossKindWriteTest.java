@@ -77,7 +77,11 @@ class CrossKindWriteTest extends PromotionFixture {
   void standbyCopiesChangedPoundSessionsToXtRecent() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(
-            Set.of(Kind.RECENT), Map.of(), Map.of(Kind.RECENT, Duration.ofMillis(20)), 100);
+            Set.of(Kind.RECENT),
+            Map.of(),
+            Map.of(Kind.RECENT, Duration.ofMillis(20)),
+            100,
+            Set.of());
     cluster.startAll();
     ScriptedEndpoint tables = mirrorFarmIntoRecentTables("b");
     cluster.electAndAwaitIngest("a");

@@ -47,7 +47,11 @@ class LeadersClockTest {
     cluster.feeds = List.of(Feed.RECENT, CUSTOM_FEED);
     cluster.materialise =
         new NodeConfig.Materialise(
-            Set.of(Kind.RECENT), Map.of(), Map.of(Kind.RECENT, Duration.ofMillis(20)), 100);
+            Set.of(Kind.RECENT),
+            Map.of(),
+            Map.of(Kind.RECENT, Duration.ofMillis(20)),
+            100,
+            Set.of());
     cluster.log.setClockOffset("a", Duration.ofMillis(AHEAD_MS));
     cluster.startAll();
     cluster.electAndAwaitIngest("a");

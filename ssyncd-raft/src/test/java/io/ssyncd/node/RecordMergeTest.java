@@ -588,7 +588,7 @@ class RecordMergeTest {
   void standbySyncContinuesOnAFollowerThatHoldsTheVip() throws Exception {
     cluster.materialise =
         new NodeConfig.Materialise(
-            Set.of(Kind.HTTP), Map.of(), Map.of(Kind.HTTP, Duration.ofMillis(20)), 100);
+            Set.of(Kind.HTTP), Map.of(), Map.of(Kind.HTTP, Duration.ofMillis(20)), 100, Set.of());
     cluster.addresses.get("c").add(VIP);
     startWithVipOnB();
     cluster.farmEndpoint("c").putRecord(session("k", 5));

@@ -44,7 +44,8 @@ class StandbySyncTest {
             Set.of(Kind.HTTP, Kind.RECENT),
             Map.of(),
             Map.of(Kind.HTTP, Duration.ofMillis(20), Kind.RECENT, Duration.ofMillis(20)),
-            100);
+            100,
+            Set.of());
   }
 
   @AfterEach
@@ -226,7 +227,8 @@ class StandbySyncTest {
   @Test
   void standbySyncCanBeDisabledPerFarm() throws Exception {
     cluster.materialise =
-        new NodeConfig.Materialise(Set.of(Kind.RECENT, Kind.HTTP), Map.of(F1, false), Map.of(), 50);
+        new NodeConfig.Materialise(
+            Set.of(Kind.RECENT, Kind.HTTP), Map.of(F1, false), Map.of(), 50, Set.of());
     startWithLeaderA();
     cluster.farmEndpoint("a").putRecord(session("k", 1));
     recentEndpoint("a").putRecord(entry("T", 1, 5));

@@ -57,7 +57,7 @@ public final class MergingCluster implements AutoCloseable {
     if (standbySync) {
       nodes.materialise =
           new NodeConfig.Materialise(
-              Set.of(kind), Map.of(), Map.of(kind, Duration.ofMillis(50)), 100);
+              Set.of(kind), Map.of(), Map.of(kind, Duration.ofMillis(50)), 100, Set.of());
     }
     nodes.log.refuseTransfers(true);
     nodes.addresses.get("a").add(VIP);

@@ -32,6 +32,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -87,7 +88,7 @@ class StoppedProxyDetectionTest {
   void poundRunsWhileItsSessionSocketIsOpen() throws IOException {
     PoundLinkConfig link = PoundLinkConfig.of("shop").withSocketDirectory(dir);
     assertDetectsProcessWithoutConnecting(
-        new PoundEndpoints(farm -> link, Map.of(), ""), link.socket());
+        new PoundEndpoints(farm -> link, Map.of(), "", Map.of(), Optional.empty()), link.socket());
   }
 
   @Test
@@ -110,7 +111,8 @@ class StoppedProxyDetectionTest {
   @Test
   void firewallsOwnTableDoesNotCountOnceTheLastFarmIsGone() throws IOException {
     Path tables = dir.resolve("xt_recent");
-    EndpointFactory factory = new RecentEndpoints(RecentConfig.defaults().withProcDir(tables));
+    EndpointFactory factory =
+        new RecentEndpoints(RecentConfig.defaults().withProcDir(tables), null);
     assertThat(runs(factory)).as("the module is not loaded").isFalse();
     Files.createFile(Files.createDirectory(tables).resolve("ssh"));
     assertThat(runs(factory)).as("no farm uses xt_recent").isTrue();

@@ -35,8 +35,8 @@ public final class FakeLocalRecordView implements HostRecords {
   /** The endpoint factories of the three built-in record kinds: http, recent and nft. */
   public static final List<EndpointFactory> KINDS =
       List.of(
-          new PoundEndpoints(PoundLinkConfig::of, Map.of(), ""),
-          new RecentEndpoints(RecentConfig.defaults()),
+          new PoundEndpoints(PoundLinkConfig::of, Map.of(), "", Map.of(), Optional.empty()),
+          new RecentEndpoints(RecentConfig.defaults(), null),
           new NftEndpoints(
               new NftConfig(
                   new MapGlobs(List.of()), Duration.ofSeconds(1), 10, false, Map.of(), Map.of()),

@@ -71,7 +71,8 @@ class BtrfsDriverTest extends DriverContract {
     public static void main(String[] arguments) throws IOException {
       DatasetDriver driver =
           DatasetDriverFactory.create(
-              new Dataset(arguments[0], Dataset.FileSystem.BTRFS, arguments[1], arguments[2]));
+              new Dataset(
+                  arguments[0], Dataset.FileSystem.BTRFS, arguments[1], arguments[2], List.of()));
       driver.makeUnavailableToApplications(EPOCH);
       driver.takeSnapshot(generation(2), generation(1));
       driver.convertLiveDatasetToReplica(EPOCH);

@@ -55,10 +55,10 @@ final class TestDisk {
     this.host = host;
     Path top = host.toPathOutsideMountNamespace(host.mountPoint());
     if (kind == Dataset.FileSystem.ZFS) {
-      set = new Dataset(name, kind, "tank/" + name, "tank/copies");
+      set = new Dataset(name, kind, "tank/" + name, "tank/copies", List.of());
     } else {
       host.run("mkdir", "-p", host.mountPoint() + "/copies").assertSuccess();
-      set = new Dataset(name, kind, top + "/" + name, top + "/copies");
+      set = new Dataset(name, kind, top + "/" + name, top + "/copies", List.of());
     }
     driver = open();
     driver.recoverInterruptedOperations(EPOCH);
@@ -74,7 +74,8 @@ final class TestDisk {
   Step duringStream = () -> {};
 
   void useCopies(Path copies) {
-    set = new Dataset(set.name(), set.fileSystem(), set.liveLocation(), copies.toString());
+    set =
+        new Dataset(set.name(), set.fileSystem(), set.liveLocation(), copies.toString(), List.of());
     driver = open();
   }
 

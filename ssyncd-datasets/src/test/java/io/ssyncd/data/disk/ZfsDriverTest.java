@@ -321,7 +321,9 @@ class ZfsDriverTest extends DriverContract {
   void parentDatasetWithoutMountPointBlocksFailover() throws IOException {
     String above = "tank/unmounted-" + b.set.name();
     b.zfs("create", "-o", "mountpoint=none", above);
-    b.set = new Dataset(b.set.name(), b.set.fileSystem(), above + "/www", b.set.replicaLocation());
+    b.set =
+        new Dataset(
+            b.set.name(), b.set.fileSystem(), above + "/www", b.set.replicaLocation(), List.of());
     b.useCopies(Path.of(b.set.replicaLocation()));
     assertThat(b.driver.diskStatus().promotionBlockers())
         .singleElement()

@@ -82,7 +82,7 @@ final class ConflictCopies {
     }
     records.add(
         new OverwrittenLocalEdit(
-            path, root.relativize(to).toString(), cause, previousVersion, version));
+            path, root.relativize(to).toString(), cause, previousVersion, version, ""));
   }
 
   /**
@@ -95,7 +95,7 @@ final class ConflictCopies {
     Path to = chooseCopyPath(file, path, version);
     records.add(
         new OverwrittenLocalEdit(
-            path, root.relativize(to).toString(), cause, previousVersion, version));
+            path, root.relativize(to).toString(), cause, previousVersion, version, ""));
     syncCopiesAndIndexToDisk();
     writeObserver.beforeWrite("move away " + path);
     Files.move(file, to, StandardCopyOption.ATOMIC_MOVE);

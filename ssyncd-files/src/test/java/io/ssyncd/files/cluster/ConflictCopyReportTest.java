@@ -19,7 +19,12 @@ class ConflictCopyReportTest {
   private static ConflictCopyReport report(String path, int copies) {
     OverwrittenLocalEdit copy =
         new OverwrittenLocalEdit(
-            path, ".ssyncd/aside/8/" + path, OverwrittenLocalEdit.OverwriteCause.CONFLICT, 7, 8);
+            path,
+            ".ssyncd/aside/8/" + path,
+            OverwrittenLocalEdit.OverwriteCause.CONFLICT,
+            7,
+            8,
+            "");
     return ConflictCopyReport.summarize(ROOT, Collections.nCopies(copies, copy));
   }
 

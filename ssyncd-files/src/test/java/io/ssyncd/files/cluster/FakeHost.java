@@ -437,7 +437,8 @@ final class FakeHost {
                         "aside/" + conflictCopies.size() + "/" + path,
                         cause,
                         version,
-                        number),
+                        number,
+                        ""),
                     text));
         if (!edits.isEmpty()) {
           conflictCopies.add(edits);
@@ -468,7 +469,12 @@ final class FakeHost {
             String copy = "aside/" + conflictCopies.size() + "/" + path;
             displaced.put(
                 new OverwrittenLocalEdit(
-                    path, copy, OverwrittenLocalEdit.OverwriteCause.ROLLED_BACK, number, version),
+                    path,
+                    copy,
+                    OverwrittenLocalEdit.OverwriteCause.ROLLED_BACK,
+                    number,
+                    version,
+                    ""),
                 text);
             conflictCopies.add(Map.of(path, text));
           }

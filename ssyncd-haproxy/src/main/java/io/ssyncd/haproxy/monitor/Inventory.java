@@ -47,27 +47,8 @@ public record Inventory(
   private static final int MAX_DECODED_BYTES = 16 << 20;
   private static final List<Server.Health> HEALTHS = List.of(Server.Health.values());
 
-  public Inventory(
-      SortedMap<String, Integer> tableSizes,
-      @Nullable List<Server> servers,
-      List<Server> formerServers,
-      @Nullable StickRules rules,
-      boolean activeActive) {
-    this(tableSizes, servers, formerServers, rules, activeActive, Set.of());
-  }
-
-  public Inventory(
-      SortedMap<String, Integer> tableSizes,
-      @Nullable List<Server> servers,
-      List<Server> formerServers,
-      @Nullable StickRules rules,
-      boolean activeActive,
-      Set<String> establishedServices) {
-    this(tableSizes, servers, formerServers, rules, activeActive, establishedServices, null);
-  }
-
   public Inventory withoutServers() {
-    return new Inventory(tableSizes, null, List.of(), null, activeActive);
+    return new Inventory(tableSizes, null, List.of(), null, activeActive, Set.of(), null);
   }
 
   public byte[] encode() {

@@ -9,6 +9,7 @@ import io.ssyncd.haproxy.monitor.Inventory;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -104,7 +105,8 @@ class StickRulesTest {
 
   @Test
   void reachesTheOtherBalancersUnchanged() throws IOException {
-    Inventory inventory = new Inventory(new TreeMap<>(), List.of(), List.of(), leader, false);
+    Inventory inventory =
+        new Inventory(new TreeMap<>(), List.of(), List.of(), leader, false, Set.of(), null);
 
     assertThat(Inventory.decode(inventory.encode())).isEqualTo(inventory);
     assertThat(Inventory.decode(inventory.withoutServers().encode()).rules()).isNull();

@@ -128,7 +128,7 @@ class LocalServicesTest {
     List<Server> servers = List.of(new Server(backend, "a", 1, address, health));
     var inventory =
         new Inventory(
-            new TreeMap<>(), servers, List.of(), null, false, daemon.establishedServices());
+            new TreeMap<>(), servers, List.of(), null, false, daemon.establishedServices(), null);
     inventories.put("lb" + host, Inventory.decode(inventory.encode()));
   }
 

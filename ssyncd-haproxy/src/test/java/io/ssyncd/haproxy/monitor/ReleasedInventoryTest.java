@@ -73,7 +73,7 @@ class ReleasedInventoryTest {
   }
 
   private static Inventory sampleWithServices() {
-    return new Inventory(new TreeMap<>(), List.of(), List.of(), null, false, SERVICES);
+    return new Inventory(new TreeMap<>(), List.of(), List.of(), null, false, SERVICES, null);
   }
 
   @ParameterizedTest
@@ -112,7 +112,9 @@ class ReleasedInventoryTest {
         servers,
         servers.subList(0, 1),
         new StickRules(new TreeMap<>(Map.of("shop", List.of(rule)))),
-        /* activeActive= */ true);
+        /* activeActive= */ true,
+        Set.of(),
+        null);
   }
 
   private static byte[] respond(long knownChecksum) {

@@ -43,7 +43,7 @@ class ServerComparisonTest {
   private Inventory inventory(List<Server> servers, String... tables) {
     TreeMap<String, Integer> sizes = new TreeMap<>();
     List.of(tables).forEach(table -> sizes.put(table, 1000));
-    return new Inventory(sizes, servers, List.of(), StickRules.NONE, activeActive);
+    return new Inventory(sizes, servers, List.of(), StickRules.NONE, activeActive, Set.of(), null);
   }
 
   private Findings compareAt(

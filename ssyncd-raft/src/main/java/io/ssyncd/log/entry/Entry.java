@@ -121,11 +121,6 @@ public sealed interface Entry {
         }
       }
 
-      /** Creates a step that leaves all overrides as they are. */
-      public End(int parts, long records, long digest) {
-        this(parts, records, digest, Set.of());
-      }
-
       /** Returns whether this step replaces the records of a kind. */
       public boolean replaces(Kind kind) {
         return !kind.isOverride() || includedOverrides.contains(kind);

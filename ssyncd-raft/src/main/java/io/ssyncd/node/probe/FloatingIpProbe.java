@@ -74,9 +74,9 @@ record FloatingIpProbe(
     Duration elapsed = Duration.ofNanos(runtime.nanoTime() - start);
     if (receiver == null || (receiver.flags & MASTER) == 0) {
       cause = receiver == null ? cause : MISROUTED + receiver.name + ", which is not MASTER";
-      onResult.accept(new ProbeResult(probe.name(), Outcome.FAILED, cause, elapsed, null));
+      onResult.accept(new ProbeResult(probe.name(), Outcome.FAILED, cause, elapsed, null, 0));
     } else if (isLocal && (receiver.flags & LISTENS_ONLY_ON_FLOATING_IP) != 0) {
-      onResult.accept(new ProbeResult(probe.name(), Outcome.PASSED, "", elapsed, null));
+      onResult.accept(new ProbeResult(probe.name(), Outcome.PASSED, "", elapsed, null, 0));
     } else {
       client.run(
           probe,

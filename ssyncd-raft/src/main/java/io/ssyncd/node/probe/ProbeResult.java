@@ -22,15 +22,6 @@ public record ProbeResult(
     @Nullable Certificate certificate,
     int ownRedirectPort) {
 
-  public ProbeResult(
-      String probe,
-      Outcome outcome,
-      String cause,
-      Duration duration,
-      @Nullable Certificate certificate) {
-    this(probe, outcome, cause, duration, certificate, 0);
-  }
-
   /** The ordinals are sent to other members, so add new constants at the end. */
   public enum Outcome {
     PASSED,
@@ -47,7 +38,7 @@ public record ProbeResult(
   public record Certificate(String fingerprint, Instant notBefore, Instant notAfter) {}
 
   public static ProbeResult notRun(String probe, String cause) {
-    return new ProbeResult(probe, Outcome.NOT_RUN, cause, Duration.ZERO, null);
+    return new ProbeResult(probe, Outcome.NOT_RUN, cause, Duration.ZERO, null, 0);
   }
 
   public boolean passed() {

@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
@@ -45,7 +46,7 @@ class EntryCodecTest {
         restore(
             new Entry.RestoreStep.Part(
                 1, List.of(new Mutation.Put(http(3, "abc")), new Mutation.Put(recent(2))))),
-        restore(new Entry.RestoreStep.End(1, 2, -3)),
+        restore(new Entry.RestoreStep.End(1, 2, -3, Set.of())),
         restore(new Entry.RestoreStep.Abandon()),
         new Entry.Purge(
             List.of(
@@ -237,7 +238,7 @@ class EntryCodecTest {
             restore
                 + ("02" + "00000007" + "0001" + "0001" + "02" + "025431")
                 + ("01" + "0000" + "04" + "0a000001" + "40" + "0001" + "000001a1fc185700"));
-    assertThat(hex(restore(new Entry.RestoreStep.End(7, 300, -2))))
+    assertThat(hex(restore(new Entry.RestoreStep.End(7, 300, -2, Set.of()))))
         .isEqualTo(restore + "03" + "00000007" + "000000000000012c" + "fffffffffffffffe");
     assertThat(hex(restore(new Entry.RestoreStep.Abandon()))).isEqualTo(restore + "04");
     assertThat(hex(new Entry.Purge(List.of(new Mutation.Delete(recent(1).key())), 3, true)))

@@ -43,7 +43,7 @@ class StandbySyncSchedulerTest {
   private static final Set<Kind> KINDS = Set.of(Kind.HAPROXY, Kind.CUSTOM);
   private static final Materialise DEFAULTS = Materialise.continuous(KINDS);
   private static final Materialise HOURLY =
-      new Materialise(KINDS, Map.of(), Map.of(Kind.HAPROXY, Duration.ofHours(1)), 100);
+      new Materialise(KINDS, Map.of(), Map.of(Kind.HAPROXY, Duration.ofHours(1)), 100, Set.of());
 
   /** At a limit of 1 percent, a write that uses this much CPU time causes a pause of 50 s. */
   private static final Duration EXPENSIVE_WRITE = Duration.ofMillis(500);
@@ -309,7 +309,10 @@ class StandbySyncSchedulerTest {
   @Test
   void explicitCpuLimitDelaysWritesExceptToNewProcess() {
     start(DEFAULTS);
-    runOnLoop(() -> scheduler.reconfigure(new Materialise(KINDS, Map.of(), DEFAULTS.pauses(), 1)));
+    runOnLoop(
+        () ->
+            scheduler.reconfigure(
+                new Materialise(KINDS, Map.of(), DEFAULTS.pauses(), 1, Set.of())));
     runExpensiveWrite();
     commit(Kind.HAPROXY);
     tick(/* quorum= */ true);

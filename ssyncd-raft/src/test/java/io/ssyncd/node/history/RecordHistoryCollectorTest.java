@@ -13,6 +13,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import java.util.List;
+import java.util.Set;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
 
@@ -120,7 +121,8 @@ class RecordHistoryCollectorTest {
     scan.addEntryToHistories(6, 6, new Entry.Restore(request, new Entry.RestoreStep.Begin(5)));
     scan.addEntryToHistories(
         7, 7, new Entry.Restore(request, new Entry.RestoreStep.Part(1, List.of(put(3, 4)))));
-    scan.addEntryToHistories(8, 8, new Entry.Restore(request, new Entry.RestoreStep.End(1, 1, 0)));
+    scan.addEntryToHistories(
+        8, 8, new Entry.Restore(request, new Entry.RestoreStep.End(1, 1, 0, Set.of())));
     assertThat(singleHistory().changes())
         .map(RecordChange::what)
         .containsExactly(What.PUT, What.CLEAR, What.RESTORED);

@@ -58,7 +58,9 @@ class ProbeClientTest {
             "shop.example",
             "/a?b=c",
             List.of(statuses),
-            Probe.TIMEOUT);
+            Probe.TIMEOUT,
+            /* standbys= */ true,
+            Probe.ProxyProtocol.NONE);
     List<ProbeResult> results = new ArrayList<>();
     client.run(probe, address, timeout, results::add);
     assertThat(results).hasSize(1);

@@ -88,7 +88,9 @@ class ProbeClusterTest {
             "",
             path,
             List.of(),
-            Probe.TIMEOUT);
+            Probe.TIMEOUT,
+            /* standbys= */ true,
+            Probe.ProxyProtocol.NONE);
     return new Probes(List.of(probe), addresses);
   }
 

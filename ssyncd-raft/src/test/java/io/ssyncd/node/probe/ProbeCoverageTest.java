@@ -20,13 +20,34 @@ class ProbeCoverageTest {
   private static final String REDIRECT = "the probe site receives only the proxy's own redirect";
 
   private static Probe probe(String name, Probe.Type type, int port) {
-    return new Probe(name, type, Optional.empty(), port, "", "/", List.of(), Probe.TIMEOUT);
+    return new Probe(
+        name,
+        type,
+        Optional.empty(),
+        port,
+        "",
+        "/",
+        List.of(),
+        Probe.TIMEOUT,
+        /* standbys= */ true,
+        Probe.ProxyProtocol.NONE);
   }
 
   @Test
   void secondVipNeedsAProbeOnlyIfItHasItsOwnFrontend() throws Exception {
     var vip = Optional.of(InetAddress.getByName("fd00::100"));
-    var probe = new Probe("site", Probe.Type.HTTP, vip, 80, "", "/", List.of(), Probe.TIMEOUT);
+    var probe =
+        new Probe(
+            "site",
+            Probe.Type.HTTP,
+            vip,
+            80,
+            "",
+            "/",
+            List.of(),
+            Probe.TIMEOUT,
+            /* standbys= */ true,
+            Probe.ProxyProtocol.NONE);
     var ports =
         ClientPorts.parseFrontends(
             List.of(

@@ -87,7 +87,7 @@ class ProbeVerdictTest {
     return new Attempt(
         String.valueOf(prober),
         target == 'V' ? ProbeRunner.VIP : String.valueOf(target),
-        new ProbeResult("shop", outcome, "cause", Duration.ZERO, null));
+        new ProbeResult("shop", outcome, "cause", Duration.ZERO, null, 0));
   }
 
   /**

@@ -46,7 +46,7 @@ public final class ProbeWireSamples {
     for (String outcome : List.of("PASSED", "FAILED", "NOT_RUN")) {
       ProbeResult result =
           new ProbeResult(
-              "shop", ProbeResult.Outcome.valueOf(outcome), "cause", TIMEOUT, CERTIFICATE);
+              "shop", ProbeResult.Outcome.valueOf(outcome), "cause", TIMEOUT, CERTIFICATE, 0);
       assertThat(ProbeCodec.decodeResult("shop", ProbeCodec.encode(result))).isEqualTo(result);
       encodings.put("probe-" + outcome, Bytes.of(ProbeCodec.encode(result)).hex());
     }

@@ -59,7 +59,7 @@ class RestoreTest {
       sum.apply(new Mutation.Put(each));
     }
     return new RestoreStep.End(
-        parts, sessions.length, Long.parseUnsignedLong(sum.table.copy().digest(), 16));
+        parts, sessions.length, Long.parseUnsignedLong(sum.table.copy().digest(), 16), Set.of());
   }
 
   private void putSessions(HttpSession... sessions) {

@@ -50,10 +50,6 @@ public final class NftEndpoint implements ClusterAwareEndpoint {
     this(config, HostMaps::open, ProxyStart.Factory::atBoot);
   }
 
-  NftEndpoint(NftConfig config, MapsOpener opener) {
-    this(config, opener, ProxyStart.Factory::none);
-  }
-
   NftEndpoint(NftConfig config, MapsOpener opener, Function<ProxyStart.Factory, ProxyStart> boot) {
     ProvisionalNftElements provisional = new ProvisionalNftElements(boot);
     this.maps = new SharedNftConnection(opener);

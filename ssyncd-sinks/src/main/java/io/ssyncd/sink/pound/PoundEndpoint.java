@@ -83,26 +83,6 @@ public final class PoundEndpoint implements Endpoint, ClientPorts.Source {
    * Starts connecting to Pound in the background.
    *
    * @param configuration the farm's pound.cfg, if known
-   */
-  public PoundEndpoint(PoundLinkConfig config, Optional<Path> configuration) {
-    this(config, configuration, Optional.empty());
-  }
-
-  /**
-   * Starts connecting to Pound in the background.
-   *
-   * @param configuration the farm's pound.cfg, if known
-   * @param tool the poundctl settings, if poundctl should also verify writes
-   */
-  public PoundEndpoint(
-      PoundLinkConfig config, Optional<Path> configuration, Optional<PoundctlTool> tool) {
-    this(config, configuration, tool, Optional.empty());
-  }
-
-  /**
-   * Starts connecting to Pound in the background.
-   *
-   * @param configuration the farm's pound.cfg, if known
    * @param tool the poundctl settings, if poundctl should also verify writes
    * @param kept a private directory in which the daemon caches the configuration that each Pound
    *     loaded. Pound's control socket is used only with this directory, which also holds the real

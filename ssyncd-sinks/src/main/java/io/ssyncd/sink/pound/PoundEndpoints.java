@@ -35,12 +35,6 @@ public final class PoundEndpoints implements EndpointFactory {
   private final Map<String, PoundctlTool> tools;
   private final Optional<Path> cacheDirectory;
 
-  /** Creates a factory whose farms verify writes with a session dump only, without poundctl. */
-  public PoundEndpoints(
-      Function<String, PoundLinkConfig> links, Map<String, Path> configurations, String pattern) {
-    this(links, configurations, pattern, Map.of(), Optional.empty());
-  }
-
   /**
    * Creates a factory.
    *

@@ -26,11 +26,6 @@ public final class RecentEndpoints implements EndpointFactory {
   private final RecentConfig config;
   private final @Nullable Path directory;
 
-  /** Creates a factory whose endpoint saves nothing on disk. */
-  public RecentEndpoints(RecentConfig config) {
-    this(config, null);
-  }
-
   /**
    * @param directory where the endpoint remembers the rows that it restored on a stock kernel
    */

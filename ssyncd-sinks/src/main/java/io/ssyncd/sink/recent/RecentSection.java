@@ -98,7 +98,7 @@ public final class RecentSection {
     }
     tables = tables.withPolicies(readXtRecentTablePolicies(recent.section("policies")));
     tables = tables.withConntrack(CONNTRACK.read(recent));
-    return new RecentEndpoints(tables);
+    return new RecentEndpoints(tables, null);
   }
 
   private static Conntrack parseConntrack(KindSettings recent, String key, String word) {

@@ -18,7 +18,6 @@ import io.ssyncd.sink.ScopeFailures;
 import io.ssyncd.sink.ScopeWarnings;
 import io.ssyncd.source.recent.KernelTable;
 import io.ssyncd.source.recent.KernelTables;
-import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
@@ -62,11 +61,6 @@ public final class RecentSink implements SessionSink, AutoCloseable {
   private final Runnable onClear;
   private final ProvisionalRecentRows provisional;
   private volatile @Nullable TableView lastWrittenState;
-
-  /** Creates a sink that writes to the given tables. */
-  public RecentSink(KernelTables tables) {
-    this(tables, () -> {}, new ProvisionalRecentRows(tables, ProxyStart.Factory::none));
-  }
 
   /**
    * Creates a sink that runs {@code onClear} each time the replicated state is cleared or restored.

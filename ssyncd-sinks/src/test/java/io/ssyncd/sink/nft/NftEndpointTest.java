@@ -14,6 +14,7 @@ import io.ssyncd.source.nft.HostMaps;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
@@ -73,7 +74,7 @@ class NftEndpointTest {
   }
 
   private static NftEndpoint endpoint(NetworkNamespace in) {
-    return new NftEndpoint(CONFIG, () -> open(in));
+    return new NftEndpoint(CONFIG, () -> open(in), ProxyStart.Factory::none);
   }
 
   private static NftMaps open(NetworkNamespace in) throws IOException {

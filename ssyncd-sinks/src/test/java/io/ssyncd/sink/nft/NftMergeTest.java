@@ -10,6 +10,7 @@ import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.nft.NftSource;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -68,7 +69,7 @@ class NftMergeTest {
             directory,
             NftSource.FEED,
             standbySync,
-            name -> new NftEndpoint(config, () -> open(name)));
+            name -> new NftEndpoint(config, () -> open(name), ProxyStart.Factory::none));
   }
 
   private NftMaps open(String member) throws IOException {

@@ -22,6 +22,7 @@ import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
 import io.ssyncd.source.nft.NftSource;
 import io.ssyncd.source.recent.ProcTables;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.io.IOException;
@@ -263,7 +264,8 @@ class NftReadinessTest {
     Set<Scope> map = Set.of(new Scope(Kind.NFT, CLIENTS4));
     WriteOrder standbySyncOrder =
         WriteOrder.ofStandbySync(cluster.table(), map, WriteOrder.Fence.NONE);
-    try (NftEndpoint standby = new NftEndpoint(config(Map.of(), CLIENTS4), this::open)) {
+    try (NftEndpoint standby =
+        new NftEndpoint(config(Map.of(), CLIENTS4), this::open, ProxyStart.Factory::none)) {
       assertThat(standby.sink().write(standbySyncOrder).get(0).applied()).isEqualTo(300);
       // The readiness call above starts a polling thread, which inherits the test's network
       // namespace.

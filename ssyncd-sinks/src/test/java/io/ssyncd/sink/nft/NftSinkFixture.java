@@ -74,7 +74,14 @@ abstract class NftSinkFixture {
 
   static MapShape shape(String name, String identity, FieldType key, int size) {
     return new MapShape(
-        name, identity, new FieldTypes(List.of(key)), MARK, TIMEOUT_MS, size, Optional.empty());
+        name,
+        identity,
+        new FieldTypes(List.of(key)),
+        MARK,
+        TIMEOUT_MS,
+        size,
+        Optional.empty(),
+        false);
   }
 
   static Bytes address(String text) throws Exception {

@@ -22,6 +22,7 @@ import io.ssyncd.source.nft.MapShape;
 import io.ssyncd.source.nft.NftConfig;
 import io.ssyncd.source.nft.NftEntry;
 import io.ssyncd.source.nft.NftMaps;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.Nftlb;
@@ -73,7 +74,9 @@ class NftlbBackendsTest {
     MapGlobs maps = new MapGlobs(List.of("* nftlb persist-*"));
     endpoint =
         new NftEndpoint(
-            new NftConfig(maps, Duration.ofSeconds(1), 10, false, Map.of(), Map.of()), this::open);
+            new NftConfig(maps, Duration.ofSeconds(1), 10, false, Map.of(), Map.of()),
+            this::open,
+            ProxyStart.Factory::none);
   }
 
   @AfterEach

@@ -16,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -26,7 +27,9 @@ class PoundEndpointsTest {
     return new PoundEndpoints(
         farm -> PoundLinkConfig.of(farm).withSocketDirectory(directory),
         Map.of("named", directory.resolve("other.cfg")),
-        directory + "/%s.cfg");
+        directory + "/%s.cfg",
+        Map.of(),
+        Optional.empty());
   }
 
   @Test

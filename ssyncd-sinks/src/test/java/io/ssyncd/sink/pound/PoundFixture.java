@@ -108,7 +108,9 @@ abstract class PoundFixture {
   }
 
   PoundEndpoint endpoint(PoundLinkConfig config) {
-    PoundEndpoint endpoint = closeAfterTest(new PoundEndpoint(config, Optional.of(cfg)));
+    PoundEndpoint endpoint =
+        closeAfterTest(
+            new PoundEndpoint(config, Optional.of(cfg), Optional.empty(), Optional.empty()));
     table.host = endpoint;
     return endpoint;
   }

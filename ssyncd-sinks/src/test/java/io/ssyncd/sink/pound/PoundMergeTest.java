@@ -82,7 +82,9 @@ class PoundMergeTest {
             .withSocketDirectory(pound.sessionSocket().getParent())
             .withDeleteHold(Duration.ofMillis(100))
             .withAdopt(adopt);
-    PoundEndpoint endpoint = new PoundEndpoint(config, Optional.of(pound.configFile()));
+    PoundEndpoint endpoint =
+        new PoundEndpoint(
+            config, Optional.of(pound.configFile()), Optional.empty(), Optional.empty());
     endpoints.put(name, endpoint);
     return endpoint;
   }

@@ -136,7 +136,8 @@ class PoundProcessTest extends PoundFixture {
     SimulatedPoundProcess pound = startPoundProcess();
     for (int round = 1; round <= 5; round++) {
       pound.sendCommand("rate 2000 1 r" + round + "-");
-      PoundEndpoint endpoint = new PoundEndpoint(config(), Optional.of(cfg));
+      PoundEndpoint endpoint =
+          new PoundEndpoint(config(), Optional.of(cfg), Optional.empty(), Optional.empty());
       awaitLive(endpoint);
       endpoint.close();
       pound.sendCommand("wait");

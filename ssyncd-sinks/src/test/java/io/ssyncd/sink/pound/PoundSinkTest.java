@@ -317,7 +317,12 @@ class PoundSinkTest extends PoundFixture {
     PoundSimulator pound = startPound();
     pound.addSession(0, 0, key("there"), 0);
     PoundEndpoint endpoint =
-        closeAfterTest(new PoundEndpoint(config(), Optional.of(directory.resolve("nowhere.cfg"))));
+        closeAfterTest(
+            new PoundEndpoint(
+                config(),
+                Optional.of(directory.resolve("nowhere.cfg")),
+                Optional.empty(),
+                Optional.empty()));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 1);
     table.put(session(0, 0, 0, "a", 1));
     table.put(session(0, 0, 0, "there", 0));

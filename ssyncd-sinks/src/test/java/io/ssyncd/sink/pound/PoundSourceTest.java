@@ -326,7 +326,9 @@ class PoundSourceTest extends PoundFixture {
     }
     // Without Pound's configuration, ssyncd cannot write the marker session that ends a dump. A
     // dump then cannot prove that a session is absent.
-    PoundEndpoint endpoint = closeAfterTest(new PoundEndpoint(config(), Optional.empty()));
+    PoundEndpoint endpoint =
+        closeAfterTest(
+            new PoundEndpoint(config(), Optional.empty(), Optional.empty(), Optional.empty()));
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 50);
     endpoint.source().start(intake);
     awaitWithTimeout().until(() -> table.size() == 50);
@@ -482,7 +484,9 @@ class PoundSourceTest extends PoundFixture {
     PoundSimulator pound = startPound();
     pound.generateTraffic(10, "k");
     PoundLinkConfig config = config();
-    PoundEndpoint endpoint = closeAfterTest(new PoundEndpoint(config, Optional.empty()));
+    PoundEndpoint endpoint =
+        closeAfterTest(
+            new PoundEndpoint(config, Optional.empty(), Optional.empty(), Optional.empty()));
     endpoint.source().start(intake);
     endpoint.source().stop();
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 10);

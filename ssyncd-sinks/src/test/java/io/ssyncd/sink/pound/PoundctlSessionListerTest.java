@@ -43,7 +43,8 @@ class PoundctlSessionListerTest extends PoundFixture {
     PoundctlTool tool =
         new PoundctlTool(program, directory.resolve("f1.ctl"), Duration.ofSeconds(20));
     PoundEndpoint opened =
-        closeAfterTest(new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool)));
+        closeAfterTest(
+            new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool), Optional.empty()));
     awaitLive(opened);
     return opened;
   }

@@ -144,7 +144,8 @@ class ProvisionalPoundSessionsTest extends PoundFixture {
     PoundctlTool tool =
         new PoundctlTool(program, directory.resolve("f1.ctl"), Duration.ofSeconds(20));
     PoundEndpoint endpoint =
-        closeAfterTest(new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool)));
+        closeAfterTest(
+            new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool), Optional.empty()));
     awaitLive(endpoint);
 
     assertThat(write(endpoint).applied()).isZero();
@@ -180,7 +181,8 @@ class ProvisionalPoundSessionsTest extends PoundFixture {
     PoundctlTool tool =
         new PoundctlTool(program, directory.resolve("f1.ctl"), Duration.ofSeconds(20));
     PoundEndpoint endpoint =
-        closeAfterTest(new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool)));
+        closeAfterTest(
+            new PoundEndpoint(config(), Optional.of(cfg), Optional.of(tool), Optional.empty()));
     awaitLive(endpoint);
 
     WriteOrder promotion = WriteOrder.ofPromotion(table, WriteOrder.Fence.NONE);

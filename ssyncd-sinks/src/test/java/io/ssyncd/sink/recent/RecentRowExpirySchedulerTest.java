@@ -17,6 +17,7 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -82,7 +83,15 @@ class RecentRowExpirySchedulerTest {
             config,
             kernel,
             JiffiesClock.of(config, kernel, JiffiesWidth.BITS_64),
-            HostClock.steady(() -> begin.toEpochMilli() + elapsedMs)));
+            HostClock.steady(() -> begin.toEpochMilli() + elapsedMs)),
+        () -> {},
+        new ProvisionalRecentRows(
+            new KernelTables(
+                config,
+                kernel,
+                JiffiesClock.of(config, kernel, JiffiesWidth.BITS_64),
+                HostClock.steady(() -> begin.toEpochMilli() + elapsedMs)),
+            ProxyStart.Factory::none));
   }
 
   private static RecentAddress v4(int host) {

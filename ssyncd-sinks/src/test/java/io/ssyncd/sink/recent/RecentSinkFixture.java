@@ -10,6 +10,7 @@ import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
+import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -55,7 +56,9 @@ abstract class RecentSinkFixture {
             .withScratchTable("ssyncd")
             .withPolicies(policies);
     tables = new KernelTables(config, kernel);
-    sink = new RecentSink(tables);
+    sink =
+        new RecentSink(
+            tables, () -> {}, new ProvisionalRecentRows(tables, ProxyStart.Factory::none));
   }
 
   static RecentAddress v4(int host) {

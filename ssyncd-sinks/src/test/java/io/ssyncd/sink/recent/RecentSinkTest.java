@@ -15,6 +15,7 @@ import io.ssyncd.source.recent.JiffiesWidth;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.TablePolicy;
+import io.ssyncd.source.start.ProxyStart;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -329,7 +330,11 @@ class RecentSinkTest extends RecentSinkFixture {
   void writesOnlyMissingEntriesIfKernelClockIsUnreadable() throws Exception {
     RecentConfig config =
         RecentConfig.defaults().withModuleDir(module).withTimerList(module.resolve("none"));
-    sink = new RecentSink(new KernelTables(config, kernel));
+    sink =
+        new RecentSink(
+            new KernelTables(config, kernel),
+            () -> {},
+            new ProvisionalRecentRows(new KernelTables(config, kernel), ProxyStart.Factory::none));
     replicateEntry("T", v4(1), 1000);
     replicateEntry("T", v4(2), 1000);
     kernel.simulatePacket("T", v4(2), 60L * FakeKernel.HZ);

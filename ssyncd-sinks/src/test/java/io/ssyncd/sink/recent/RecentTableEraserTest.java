@@ -8,6 +8,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.source.recent.RecentAddress;
 import io.ssyncd.source.recent.RecentConfig;
+import io.ssyncd.source.start.ProxyStart;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +24,12 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 class RecentTableEraserTest {
   private final FakeKernel kernel = new FakeKernel(XtRecentCommandFormat.STOCK);
-  private final RecentSink sink = new RecentSink(new KernelTables(RecentConfig.defaults(), kernel));
+  private final RecentSink sink =
+      new RecentSink(
+          new KernelTables(RecentConfig.defaults(), kernel),
+          () -> {},
+          new ProvisionalRecentRows(
+              new KernelTables(RecentConfig.defaults(), kernel), ProxyStart.Factory::none));
 
   @BeforeEach
   void createTablesWithOneRow() {

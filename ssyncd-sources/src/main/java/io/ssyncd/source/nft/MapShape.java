@@ -22,16 +22,4 @@ public record MapShape(
     long timeoutMs,
     int size,
     Optional<String> objection,
-    boolean intervals) {
-
-  public MapShape(
-      String name,
-      String identity,
-      FieldTypes key,
-      FieldTypes data,
-      long timeoutMs,
-      int size,
-      Optional<String> objection) {
-    this(name, identity, key, data, timeoutMs, size, objection, false);
-  }
-}
+    boolean intervals) {}

@@ -76,30 +76,6 @@ public final class NftSource implements SessionSource {
    */
   private volatile boolean available = true;
 
-  /** Creates a source for this host's maps. */
-  public NftSource(NftConfig config) {
-    this(config, HostMaps::open);
-  }
-
-  /**
-   * Creates a source for the maps that {@code opener} provides.
-   *
-   * @param opener called on the source's own threads
-   */
-  public NftSource(NftConfig config, MapsOpener opener) {
-    this(config, opener, map -> false);
-  }
-
-  /**
-   * Creates a source for maps into which ssyncd also restores replicated elements.
-   *
-   * @param wasRecreated tests whether a map was re-created since ssyncd last wrote to it; must be
-   *     thread-safe
-   */
-  public NftSource(NftConfig config, MapsOpener opener, Predicate<MapShape> wasRecreated) {
-    this(config, opener, wasRecreated, key -> null);
-  }
-
   /**
    * Creates a source that can distinguish the elements that ssyncd wrote from those that clients
    * created.

@@ -28,22 +28,14 @@ public record ImportOptions(
   /** The tick rate of Debian's kernels, on which the legacy product runs. */
   public static final int USUAL_JIFFIES_PER_SECOND = 250;
 
-  /**
-   * Creates options that leave session keys as the legacy master sends them. Services are then
-   * identified by their position in pound.cfg instead of by stable IDs.
-   */
-  public ImportOptions(
-      int jiffiesPerSecond,
-      Duration deleteHold,
-      Thinning thinning,
-      Function<String, Optional<FarmConfig>> farms) {
-    this(jiffiesPerSecond, deleteHold, thinning, farms, HostRecords.NONE);
-  }
-
   /** Returns the default options, which assume the tick rate of Debian's kernels. */
   public static ImportOptions of(Function<String, Optional<FarmConfig>> farms) {
     return new ImportOptions(
-        USUAL_JIFFIES_PER_SECOND, Duration.ofSeconds(60), Thinning.DEFAULT, farms);
+        USUAL_JIFFIES_PER_SECOND,
+        Duration.ofSeconds(60),
+        Thinning.DEFAULT,
+        farms,
+        HostRecords.NONE);
   }
 
   /** Returns a copy with the given kernel tick rate. */

@@ -52,16 +52,6 @@ public final class FarmFile {
   public record Description(@Nullable FarmConfig config, @Nullable Reason reason, String text) {}
 
   /**
-   * Creates a tracker for a farm's pound.cfg. The file is not read until {@link #refresh} is
-   * called.
-   *
-   * @param path the pound.cfg, or empty if unknown
-   */
-  public FarmFile(String farm, Optional<Path> path) {
-    this(farm, path, Optional.empty());
-  }
-
-  /**
    * Creates an instance without reading the file.
    *
    * @param path the pound.cfg, or empty if unknown

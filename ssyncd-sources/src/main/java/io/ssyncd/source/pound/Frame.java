@@ -31,12 +31,7 @@ public sealed interface Frame {
    *
    * @param backend the position of the session's backend
    */
-  record Delete(HttpKey key, long backend) implements Frame {
-    /** Creates a Delete frame whose backend position is 0. */
-    public Delete(HttpKey key) {
-      this(key, 0);
-    }
-  }
+  record Delete(HttpKey key, long backend) implements Frame {}
 
   /**
    * Action 5, sent to Pound: adds or replaces a session. The key and the address are NUL-terminated

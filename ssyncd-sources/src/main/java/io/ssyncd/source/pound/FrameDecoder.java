@@ -57,15 +57,6 @@ public final class FrameDecoder {
   /**
    * Creates a decoder for a new connection to the farm's socket.
    *
-   * @throws IllegalArgumentException if the farm name is invalid
-   */
-  public FrameDecoder(String farm) {
-    this(farm, farm);
-  }
-
-  /**
-   * Creates a decoder for a new connection to the farm's socket.
-   *
    * @param nameInPound the farm name as it appears in Pound's frames, including any surrounding
    *     blanks or quotes from pound.cfg
    */

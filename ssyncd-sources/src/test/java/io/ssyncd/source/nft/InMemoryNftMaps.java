@@ -31,7 +31,8 @@ final class InMemoryNftMaps implements NftMaps {
     FieldTypes mark = new FieldTypes(List.of(FieldType.MARK));
     String identity = "1." + ++made;
     shapes.put(
-        name, new MapShape(name, identity, address, mark, TIMEOUT_MS, size, Optional.empty()));
+        name,
+        new MapShape(name, identity, address, mark, TIMEOUT_MS, size, Optional.empty(), false));
     elements.put(name, new LinkedHashMap<>());
   }
 

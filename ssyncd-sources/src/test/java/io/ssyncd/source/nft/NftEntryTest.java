@@ -86,7 +86,7 @@ class NftEntryTest {
   }
 
   private static MapShape map(FieldTypes key, FieldTypes data) {
-    return new MapShape("inet shop clients", "1.1", key, data, 120_000, 0, Optional.empty());
+    return new MapShape("inet shop clients", "1.1", key, data, 120_000, 0, Optional.empty(), false);
   }
 
   private static Element element(int mark, long timeoutMs, long endMs) {

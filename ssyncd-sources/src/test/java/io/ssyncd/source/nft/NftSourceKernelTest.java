@@ -55,7 +55,8 @@ class NftSourceKernelTest {
     namespace = NetworkNamespace.create();
     reloadRuleset();
     maps = namespace.callInNamespace(HostMaps::open);
-    source = new NftSource(config(Duration.ofMillis(200)));
+    source =
+        new NftSource(config(Duration.ofMillis(200)), HostMaps::open, map -> false, key -> null);
   }
 
   private static NftConfig config(Duration interval) {
@@ -250,7 +251,7 @@ class NftSourceKernelTest {
   void detectsNewClientFromConntrackEventWithoutPolling() throws Exception {
     namespace.addLoopbackAddress("10.0.0.1");
     namespace.addLoopbackAddress("10.0.0.2");
-    source = new NftSource(config(Duration.ofHours(1)));
+    source = new NftSource(config(Duration.ofHours(1)), HostMaps::open, map -> false, key -> null);
     start();
     await().until(() -> pollCount() > 0);
     await()

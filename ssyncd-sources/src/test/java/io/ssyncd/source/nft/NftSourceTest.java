@@ -35,7 +35,7 @@ class NftSourceTest {
           false,
           Map.of(),
           Map.of());
-  private final NftSource source = new NftSource(config, () -> kernel);
+  private final NftSource source = new NftSource(config, () -> kernel, map -> false, key -> null);
 
   @BeforeEach
   void createMap() {
@@ -137,7 +137,7 @@ class NftSourceTest {
     startWith(3);
     source.stop();
     kernel.createMap(MAP, 0);
-    NftSource next = new NftSource(config, () -> kernel, map -> true);
+    NftSource next = new NftSource(config, () -> kernel, map -> true, key -> null);
     try {
       next.start(intake);
       await().until(() -> intake.restoreRequestCount() == 1);
@@ -157,7 +157,7 @@ class NftSourceTest {
             false,
             Map.of("inet shop *", "inet shop backend"),
             Map.of());
-    NftSource its = new NftSource(typo, () -> kernel);
+    NftSource its = new NftSource(typo, () -> kernel, map -> false, key -> null);
     try {
       its.start(intake);
       await().until(() -> its.status().warnings().size() == 2);
@@ -223,7 +223,9 @@ class NftSourceTest {
             config,
             () -> {
               throw new IOException("no nftables");
-            });
+            },
+            map -> false,
+            key -> null);
     await().until(() -> !without.status().connected());
   }
 

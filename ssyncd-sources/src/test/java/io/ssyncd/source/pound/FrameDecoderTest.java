@@ -197,7 +197,7 @@ class FrameDecoderTest {
 
   @Test
   void decoderStaysFailedAfterAMalformedFrame() {
-    FrameDecoder decoder = new FrameDecoder(Frames.FARM);
+    FrameDecoder decoder = new FrameDecoder(Frames.FARM, Frames.FARM);
     List<Frame> frames = new ArrayList<>();
 
     assertThatThrownBy(() -> decoder.feed(ByteBuffer.wrap(new byte[] {1}), frames::add))
@@ -211,7 +211,7 @@ class FrameDecoderTest {
 
   @Test
   void decodingResumesAtTheNextFrameAfterTheConsumerThrows() throws Exception {
-    FrameDecoder decoder = new FrameDecoder(Frames.FARM);
+    FrameDecoder decoder = new FrameDecoder(Frames.FARM, Frames.FARM);
     ByteBuffer in = ByteBuffer.wrap(ProtocolCaptures.readCapture("02"));
     List<Frame> frames = new ArrayList<>();
 
@@ -234,7 +234,7 @@ class FrameDecoderTest {
     ByteBuffer direct = ByteBuffer.allocateDirect(bytes.length).put(bytes).flip();
     List<Frame> frames = new ArrayList<>();
 
-    new FrameDecoder(Frames.FARM).feed(direct, frames::add);
+    new FrameDecoder(Frames.FARM, Frames.FARM).feed(direct, frames::add);
 
     assertThat(frames).isEqualTo(Frames.CAPTURED.get("28"));
     assertThat(direct.hasRemaining()).isFalse();
@@ -242,7 +242,7 @@ class FrameDecoderTest {
 
   @Test
   void rejectsAnInvalidFarmName() {
-    assertThatThrownBy(() -> new FrameDecoder("f".repeat(27)))
+    assertThatThrownBy(() -> new FrameDecoder("f".repeat(27), "f".repeat(27)))
         .isInstanceOf(IllegalArgumentException.class);
   }
 }

@@ -171,7 +171,7 @@ class FrameEncoderTest {
 
   private static List<Frame> decoded(ByteBuffer frame) throws MalformedFrameException {
     List<Frame> frames = new ArrayList<>();
-    new FrameDecoder("f1").feed(frame.duplicate().flip(), frames::add);
+    new FrameDecoder("f1", "f1").feed(frame.duplicate().flip(), frames::add);
     return frames;
   }
 

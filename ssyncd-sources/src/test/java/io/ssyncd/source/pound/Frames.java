@@ -83,7 +83,7 @@ final class Frames {
 
   /** Decodes the bytes in fragments that are split at the given ascending offsets. */
   static Decoded decode(byte[] bytes, int... cuts) {
-    FrameDecoder decoder = new FrameDecoder(FARM);
+    FrameDecoder decoder = new FrameDecoder(FARM, FARM);
     List<Frame> frames = new ArrayList<>();
     int from = 0;
     try {

@@ -28,7 +28,8 @@ class PoundMonitorTest {
             .withAnswerTimeout(Duration.ofHours(1));
     try (ServerSocketChannel server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         PoundLink link =
-            new PoundLink(config, new FarmFile("f1", Optional.empty()), Runnable::run)) {
+            new PoundLink(
+                config, new FarmFile("f1", Optional.empty(), Optional.empty()), Runnable::run)) {
       server.bind(UnixDomainSocketAddress.of(config.socket()));
       PoundMonitor monitor = new PoundMonitor(link, Duration.ofMillis(20), Duration.ofMillis(20));
       assertThat(monitor.checkReadiness().state()).isEqualTo(Readiness.State.CATCHING_UP);

@@ -46,7 +46,8 @@ class StandbyPoundSessionCollectorTest {
     clock.setPeerClockOffsets(List.of(NOW_MS, NOW_MS));
     PoundLinkConfig config = PoundLinkConfig.of("f1").withClock(clock);
     try (PoundLink link =
-        new PoundLink(config, new FarmFile("f1", Optional.empty()), Runnable::run)) {
+        new PoundLink(
+            config, new FarmFile("f1", Optional.empty(), Optional.empty()), Runnable::run)) {
       StandbyPoundSessionCollector reports =
           new StandbyPoundSessionCollector(
               link,

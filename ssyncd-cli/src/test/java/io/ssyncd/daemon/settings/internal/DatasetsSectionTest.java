@@ -70,8 +70,9 @@ class DatasetsSectionTest {
     SnapshotRetention keep = new SnapshotRetention(0, 10, 24, 14);
     List<Dataset> both =
         List.of(
-            new Dataset("www", Dataset.FileSystem.ZFS, "tank/www", "tank/ssyncd"),
-            new Dataset("certs", Dataset.FileSystem.BTRFS, "/srv/certs", "/srv/.ssyncd"));
+            new Dataset("www", Dataset.FileSystem.ZFS, "tank/www", "tank/ssyncd", List.of()),
+            new Dataset(
+                "certs", Dataset.FileSystem.BTRFS, "/srv/certs", "/srv/.ssyncd", List.of()));
 
     assertThat(read(defaults + sets))
         .isEqualTo(read(sets))

@@ -53,7 +53,9 @@ class ProbesSectionTest {
                 "shop.example.com",
                 "/health",
                 List.of(200),
-                Probe.TIMEOUT),
+                Probe.TIMEOUT,
+                /* standbys= */ true,
+                Probe.ProxyProtocol.NONE),
             new Probe(
                 "secure",
                 Probe.Type.HTTPS,
@@ -62,8 +64,20 @@ class ProbesSectionTest {
                 "shop.example.com",
                 "/",
                 List.of(),
-                Probe.TIMEOUT),
-            new Probe("mail", Probe.Type.TCP, second, 25, "", "/", List.of(), Probe.TIMEOUT));
+                Probe.TIMEOUT,
+                /* standbys= */ true,
+                Probe.ProxyProtocol.NONE),
+            new Probe(
+                "mail",
+                Probe.Type.TCP,
+                second,
+                25,
+                "",
+                "/",
+                List.of(),
+                Probe.TIMEOUT,
+                /* standbys= */ true,
+                Probe.ProxyProtocol.NONE));
     assertThat(probes.addresses().get("lb2"))
         .containsExactly(InetAddress.getByName("10.0.0.2"), InetAddress.getByName("2001:db8::2"));
     assertThat(settings.values().keySet())

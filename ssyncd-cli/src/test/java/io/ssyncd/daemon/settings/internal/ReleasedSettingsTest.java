@@ -356,7 +356,8 @@ class ReleasedSettingsTest {
                 15_000_000,
                 3,
                 List.of(
-                    new Dataset("www", Dataset.FileSystem.ZFS, "tank/www", "tank/ssyncd"),
+                    new Dataset(
+                        "www", Dataset.FileSystem.ZFS, "tank/www", "tank/ssyncd", List.of()),
                     new Dataset(
                         "acme",
                         Dataset.FileSystem.BTRFS,
