@@ -559,11 +559,13 @@ public final class ClusterMember implements AutoCloseable {
 
     /**
      * Starts the member and loads its stored maps. It does not wait for the others, except for up
-     * to 2 s after a power failure, see {@link ReplicatedMap#get}.
+     * to 2 s after a power failure, see {@link ReplicatedMap#get}. This release's first start on a
+     * directory also waits up to 8 s for the releases of members that respond slowly.
      *
      * @throws IllegalStateException if a required setting is missing, or if all addresses are
      *     allowed without TLS
-     * @throws LogRefusedException if the directory, the address or a certificate is unusable
+     * @throws LogRefusedException if the directory, the address or a certificate is unusable, or if
+     *     another member's release is too old
      */
     public ClusterMember start() throws LogRefusedException {
       return start(AtomixLog::new);

@@ -497,7 +497,7 @@ public record NodeConfig(
       int entries = MAX_RECORDS;
       Map<Kind, Integer> others = new EnumMap<>(Kind.class);
       for (Map.Entry<Kind, Integer> each : most.entrySet()) {
-        if (!each.getKey().isReadByAll()) {
+        if (!each.getKey().hasOwnEncoding()) {
           others.put(each.getKey(), each.getValue());
         } else if (each.getKey().isProxy()) {
           sessions = each.getValue();
@@ -510,7 +510,7 @@ public record NodeConfig(
 
     /** Returns the maximum number of records of the given kind. */
     public int most(Kind kind) {
-      if (!kind.isReadByAll()) {
+      if (!kind.hasOwnEncoding()) {
         return others.getOrDefault(kind, MAX_RECORDS);
       }
       return kind.isProxy() ? maxHttpSessions : maxRecentEntries;

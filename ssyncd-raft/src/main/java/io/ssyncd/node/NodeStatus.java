@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  * @param queues the depth and overflow count of every bounded queue
  * @param warnings the problems that need an operator's attention
  * @param awaited the members that keep the cluster below this release's protocol level. Each has a
- *     lower level, or has not reported one.
+ *     lower level, or is unreachable.
  * @param probes the state of each probe on each balancer, ordered by probe and member; empty if no
  *     member reports a probe. The path to clients is fully checked only if all of them are passing.
  * @param protocolLevel the generation of formats that the cluster uses. It rises once all members

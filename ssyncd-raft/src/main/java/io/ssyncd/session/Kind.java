@@ -64,7 +64,7 @@ public enum Kind {
    *
    * @hidden
    */
-  public boolean isReadByAll() {
+  public boolean hasOwnEncoding() {
     return this == HTTP || this == RECENT;
   }
 

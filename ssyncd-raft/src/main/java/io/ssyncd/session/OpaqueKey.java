@@ -14,7 +14,7 @@ public record OpaqueKey(Scope scope, Bytes key) implements SessionKey, Comparabl
   public static final int MAX_KEY_BYTES = 255;
 
   public OpaqueKey {
-    if (scope.kind().isReadByAll()) {
+    if (scope.kind().hasOwnEncoding()) {
       throw new IllegalArgumentException(
           scope
               + " needs a Pound session key or an xt_recent address as its key, not an OpaqueKey");

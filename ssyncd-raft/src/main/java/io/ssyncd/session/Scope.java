@@ -32,7 +32,7 @@ public record Scope(Kind kind, String name) implements Comparable<Scope> {
           default -> MAX_NAME_BYTES;
         };
     String what = kind == Kind.HTTP ? "farm" : "table";
-    boolean isFile = kind.isReadByAll();
+    boolean isFile = kind.hasOwnEncoding();
     if (bytes == 0 || bytes > maxBytes) {
       throw new IllegalArgumentException(
           "a "

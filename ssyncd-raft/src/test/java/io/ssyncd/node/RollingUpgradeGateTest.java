@@ -84,6 +84,20 @@ class RollingUpgradeGateTest {
   }
 
   @Test
+  void adoptsNoLevelWhileAnUpgradedMemberIsDown() throws Exception {
+    cluster = new TestCluster(time, directory, "a", "b", "c");
+    start("a", "b");
+    cluster.electAndAwaitIngest("a");
+    awaitStatusMessage("b");
+    cluster.log.isolate("b");
+
+    start("c");
+
+    time.assertHoldsFor(Duration.ofSeconds(10), () -> levelOn("a") == 5);
+    assertThat(cluster.node("a").status().awaited()).containsExactly("b");
+  }
+
+  @Test
   void refusesAnEntryOfALevelThatAMemberLacks() throws Exception {
     cluster = new TestCluster(time, directory, "a", "b", "c");
     start("a", "b");

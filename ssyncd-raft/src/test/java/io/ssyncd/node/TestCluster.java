@@ -1,5 +1,6 @@
 package io.ssyncd.node;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.LogRefusedException;
@@ -316,7 +317,7 @@ public final class TestCluster implements AutoCloseable {
   }
 
   public boolean hasWarning(String name, String code) {
-    WarningCatalogue.find(code).orElseThrow(() -> new IllegalArgumentException(code));
+    assertThat(WarningCatalogue.find(code)).as(code).isPresent();
     return node(name).status().warnings().stream().anyMatch(w -> w.code().equals(code));
   }
 

@@ -65,7 +65,7 @@ public record StatusResponse(
   public static Map<String, Map<String, Long>> groupByKind(Map<Scope, Integer> counts) {
     Map<String, Map<String, Long>> kinds = new LinkedHashMap<>();
     Arrays.stream(Kind.values())
-        .filter(Kind::isReadByAll)
+        .filter(Kind::hasOwnEncoding)
         .forEach(kind -> kinds.put(kind.word(), new LinkedHashMap<>()));
     counts.forEach(
         (scope, count) ->

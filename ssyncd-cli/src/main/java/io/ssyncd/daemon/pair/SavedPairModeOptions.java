@@ -147,6 +147,9 @@ record SavedPairModeOptions(
     Path file = optionsFilePath(directory);
     Path next = file.resolveSibling("pair.next");
     try {
+      if (Files.exists(file) && Files.readString(file).contentEquals(text)) {
+        return;
+      }
       OwnFiles.makeDirectory(directory);
       AtomicFile.replace(
           file,

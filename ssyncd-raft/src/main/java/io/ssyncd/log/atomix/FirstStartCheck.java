@@ -21,7 +21,7 @@ final class FirstStartCheck {
   /** An empty file in the log's directory. */
   private static final String PASSED = "first-start-checked";
 
-  /** Only a stalled DNS lookup takes this long, because each connection attempt has timeouts. */
+  /** Bounds the wait for a stalled DNS lookup, and for a member that is still starting. */
   private static final Duration TIMEOUT = Duration.ofSeconds(8);
 
   private FirstStartCheck() {}
@@ -60,7 +60,7 @@ final class FirstStartCheck {
     }
     if (!outdated.isEmpty()) {
       throw new LogRefusedException(
-          "The release on %s is older than 1.3.0, and cannot work with this one. No file was changed. Either upgrade all members to 1.3.0 first, one at a time, or %s"
+          "The release on %s is older than 1.3.0, and cannot work with this one. No data was changed. Either upgrade all members to 1.3.0 first, one at a time, or %s"
               .formatted(
                   String.join(" and ", outdated),
                   config

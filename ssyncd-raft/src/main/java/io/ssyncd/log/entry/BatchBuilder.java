@@ -79,7 +79,7 @@ public final class BatchBuilder {
     byte[] newName = scope == null ? EntryCodec.encodeUtf8(new Scope(kind, name).name()) : NONE;
     int scopeBytes = scope == null ? 2 + newName.length : 0;
     int mutationBytes = 1 + 2 + encodedRecordOrKeySize(mutation);
-    boolean newForm = !kind.isReadByAll() && !forms.contains(kind.code());
+    boolean newForm = !kind.hasOwnEncoding() && !forms.contains(kind.code());
     boolean evicts = mutation instanceof Mutation.Delete delete && delete.evicted();
     int formBytes = (newForm ? 2 : 0) + (evicts && !forms.contains(EntryCodec.EVICTIONS) ? 2 : 0);
     if (size() + formBytes + scopeBytes + mutationBytes > maxBytes) {

@@ -370,7 +370,7 @@ public final class EntryCodec {
   }
 
   private static Set<Integer> requiredFormatExtensions(Kind kind) {
-    return kind.isReadByAll() ? Set.of() : Set.of(kind.code());
+    return kind.hasOwnEncoding() ? Set.of() : Set.of(kind.code());
   }
 
   private static ByteBuffer putUuid(ByteBuffer to, UUID uuid) {

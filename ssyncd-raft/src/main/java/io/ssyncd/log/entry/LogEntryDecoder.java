@@ -114,7 +114,7 @@ final class LogEntryDecoder {
    */
   private Kind readKind() {
     Kind kind = Kind.ofCode(reader.readU8());
-    if (!kind.isReadByAll() && !forms.contains(kind.code())) {
+    if (!kind.hasOwnEncoding() && !forms.contains(kind.code())) {
       throw new IllegalArgumentException(
           "record kind " + kind.code() + " is not declared in the log entry's header");
     }

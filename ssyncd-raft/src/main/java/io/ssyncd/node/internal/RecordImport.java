@@ -46,7 +46,7 @@ public abstract class RecordImport implements Intake, AutoCloseable {
   /** Returns whether the import has ended, because it was closed or this leader's term is over. */
   public abstract boolean isOver();
 
-  /** Returns the number of records rejected because of a record limit . */
+  /** Returns the number of records rejected because of a record limit. */
   public abstract long refused();
 
   /**

@@ -435,12 +435,9 @@ public final class ClusterMemberView {
     return find(member).map(ClusterMemberView::promotionStateIfReachable).orElse(null);
   }
 
-  /**
-   * Returns the other members whose last status message matches. It is null if none was received.
-   */
-  List<String> otherMembersWhose(Predicate<@Nullable MemberStatusMessage> filter) {
+  List<String> otherMembersThat(Predicate<MemberInfo> filter) {
     return listMembers().stream()
-        .filter(known -> !known.member().name().equals(self) && filter.test(known.statusMessage()))
+        .filter(known -> !known.member().name().equals(self) && filter.test(known))
         .map(known -> known.member().name())
         .toList();
   }

@@ -18,17 +18,16 @@ import java.util.TreeSet;
  * ProtocolLevel} once all members support a higher one. Thread-safe.
  *
  * <p>An entry's header lists its forms. Every member reads those of record kinds. The form of a
- * level or a service is allowed if the log has used it before, or if every member reports it. A
- * member that has never reported counts as the oldest possible one, without services.
+ * level or a service is allowed if the log has used it before, or if every member reports it. An
+ * unreachable member counts as having the oldest level, because it may be stopped for a downgrade.
  */
 public final class RollingUpgradeGate implements Proposer.EntryCompatibilityCheck {
-  /**
-   * Release 1.3.0 takes a member without these codes for an outdated one. They stand for stable
-   * service IDs in Pound sessions, the cluster's identity, and its own level. It also requires the
-   * codes of the record kinds.
-   */
+  private static final int POUND_SERVICE_IDS = 1;
+  private static final int CLUSTER_IDENTITY = 126;
+
+  /** Release 1.3.0 takes a member for outdated if it lacks these codes or those of the kinds. */
   private static final List<Integer> PROOF_OF_UPGRADE =
-      List.of(1, 126, ProtocolLevel.formOf(ProtocolLevel.OLDEST_PEER));
+      List.of(POUND_SERVICE_IDS, CLUSTER_IDENTITY, ProtocolLevel.formOf(ProtocolLevel.OLDEST_PEER));
 
   private final ClusterMemberView members;
   private final SessionTable table;
@@ -44,7 +43,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
     SortedSet<Integer> formats = new TreeSet<>(services);
     formats.addAll(PROOF_OF_UPGRADE);
     for (Kind kind : Kind.values()) {
-      if (!kind.isReadByAll()) {
+      if (!kind.hasOwnEncoding()) {
         formats.add(kind.code());
       }
     }
@@ -72,9 +71,12 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
    * at that level.
    */
   public List<String> membersBlockingUpgrade() {
-    boolean adopted = clusterLevel() == ProtocolLevel.CURRENT;
-    return members.otherMembersWhose(
-        status -> status == null ? !adopted : status.protocolLevel() < ProtocolLevel.CURRENT);
+    return clusterLevel() < ProtocolLevel.CURRENT
+        ? membersBelow(ProtocolLevel.CURRENT)
+        : members.otherMembersThat(
+            each ->
+                each.statusMessage() != null
+                    && each.statusMessage().protocolLevel() < ProtocolLevel.CURRENT);
   }
 
   @Override
@@ -86,8 +88,10 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
       boolean isService = form >= EntryCodec.FIRST_SERVICE;
       List<String> lacking =
           isService
-              ? members.otherMembersWhose(
-                  status -> status == null || !status.supportedFormats().contains(form))
+              ? members.otherMembersThat(
+                  each ->
+                      each.statusMessage() == null
+                          || !each.statusMessage().supportedFormats().contains(form))
               : membersBelow(ProtocolLevel.ofForm(form));
       if (!lacking.isEmpty()) {
         throw new LogUnavailableException(
@@ -116,7 +120,13 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
   }
 
   private List<String> membersBelow(int level) {
-    return members.otherMembersWhose(
-        status -> (status == null ? ProtocolLevel.OLDEST_PEER : status.protocolLevel()) < level);
+    return members.otherMembersThat(each -> levelOf(each) < level);
+  }
+
+  private static int levelOf(ClusterMemberView.MemberInfo info) {
+    MemberStatusMessage status = info.statusMessage();
+    return status != null && info.member().reachable()
+        ? status.protocolLevel()
+        : ProtocolLevel.OLDEST_PEER;
   }
 }

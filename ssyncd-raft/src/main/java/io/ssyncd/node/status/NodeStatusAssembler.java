@@ -188,7 +188,7 @@ record NodeStatusAssembler(
     List<Kind> live = Lists.map(replication.feeds().allFeeds(), local -> local.feed().kind());
     return Lists.filter(
         List.of(Kind.values()),
-        kind -> kind.isReadByAll() || live.contains(kind) || context.table().count(kind) > 0);
+        kind -> kind.hasOwnEncoding() || live.contains(kind) || context.table().count(kind) > 0);
   }
 
   /** Derives the first warnings from the values that the status shows, so that both agree. */

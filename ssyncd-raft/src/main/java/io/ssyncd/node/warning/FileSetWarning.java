@@ -67,7 +67,8 @@ public enum FileSetWarning implements WarningType {
       "Review the copies, run ssyncdctl files dismiss SET, then delete them.",
       "This host has conflict copies: locally edited files that ssyncd saved before it overwrote"
           + " them or rolled them back. This warning also reports conflict copies that the warning"
-          + " `files-displaced` omits: those that remain after `ssyncdctl files dismiss`.",
+          + " `files-displaced` omits: those that remain after `ssyncdctl files dismiss`, and any"
+          + " that its index does not list.",
       "Review `.ssyncd/aside/VERSION` below the file set's `path`, and copy any edits that you need"
           + " back into the file set. Delete the directories in `.ssyncd/aside` to clear the"
           + " warning. If the warning `files-displaced` also names these copies, run `ssyncdctl"

@@ -69,7 +69,7 @@ public record SavedTable(
 
   /** Returns the number of records of the given kind in the backup. */
   public long count(Kind kind) {
-    if (!kind.isReadByAll()) {
+    if (!kind.hasOwnEncoding()) {
       return others.getOrDefault(kind, 0L);
     }
     return kind.isProxy() ? httpSessions : recentEntries;

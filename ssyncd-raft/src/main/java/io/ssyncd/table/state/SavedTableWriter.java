@@ -76,7 +76,7 @@ final class SavedTableWriter {
    */
   private static long countBasicKinds(TableCopy table, Predicate<Kind> kindFilter) {
     return Arrays.stream(Kind.values())
-        .filter(kind -> kind.isReadByAll() && kindFilter.test(kind))
+        .filter(kind -> kind.hasOwnEncoding() && kindFilter.test(kind))
         .mapToLong(table::count)
         .sum();
   }
@@ -84,7 +84,7 @@ final class SavedTableWriter {
   private static SortedMap<Kind, Long> countOtherKinds(TableCopy table) {
     SortedMap<Kind, Long> others = new TreeMap<>();
     for (Kind kind : Kind.values()) {
-      if (!kind.isReadByAll() && table.count(kind) > 0) {
+      if (!kind.hasOwnEncoding() && table.count(kind) > 0) {
         others.put(kind, table.count(kind));
       }
     }

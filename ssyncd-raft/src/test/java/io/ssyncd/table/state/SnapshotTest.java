@@ -179,7 +179,7 @@ class SnapshotTest {
   void rejectsAnUnsupportedSnapshotVersion() {
     byte[] snapshot = fixture.snapshot();
     snapshot[9] = 4;
-    assertThat(assertRejected(snapshot)).hasMessageContainingAll("version 4", "up to 3");
+    assertThat(assertRejected(snapshot)).hasMessageContainingAll("version 4", "2 to 3");
   }
 
   @Test

@@ -29,9 +29,10 @@
  * daemon writes a session to Pound, it accepts a match with any of a service's strings. Never
  * change these formats, because their hashes are stored in Raft logs.
  *
- * <p>Stored sessions of protocol level 1 use positions. The leader converts them to labels once, which
- * adds about 11 MB to the log per 100,000 sessions. A snapshot file of that level also identifies backends by position. If you restore such a file after changing {@code
- * pound.cfg}, a session can move to another backend at the same address.
+ * <p>Stored sessions of protocol level 1 use positions. The leader converts them to labels once,
+ * which adds about 11 MB to the log per 100,000 sessions. A snapshot file of that level also
+ * identifies backends by position. If you restore such a file after changing {@code pound.cfg}, a
+ * session can move to another backend at the same address.
  *
  * <h2>Changes to pound.cfg</h2>
  *

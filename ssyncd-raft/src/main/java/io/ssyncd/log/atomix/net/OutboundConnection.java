@@ -22,6 +22,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
@@ -73,7 +74,7 @@ final class OutboundConnection {
 
   private volatile boolean blockedByLoopback;
 
-  /** Whether the latest connection attempt found a release that this one cannot work with. */
+  /** Set once the peer is found to run an outdated release, until a connection succeeds. */
   private volatile boolean outdated;
 
   private final Object lock = new Object();
@@ -81,7 +82,7 @@ final class OutboundConnection {
   private @Nullable MemberEndpoint channelRoute;
   private boolean ready;
   private boolean connecting;
-  private CompletableFuture<Void> attemptEnded = CompletableFuture.completedFuture(null);
+  private CompletableFuture<Boolean> attemptEnded = CompletableFuture.completedFuture(false);
   private boolean closed;
   private long lastAttemptNanos = System.nanoTime() - RECONNECT_DELAY_NANOS;
   private String lastFailure = "no connection has been made yet";
@@ -178,13 +179,25 @@ final class OutboundConnection {
     }
   }
 
-  /** Tries to connect, and completes when the attempt has succeeded or failed. */
+  /** Tries to connect, and completes once the peer is unreachable or its release is known. */
   CompletableFuture<Void> connect() {
     synchronized (lock) {
       if (!ready) {
         tryStartConnect(System.nanoTime(), addressBook.routesTo(peerName));
       }
-      return attemptEnded;
+      Executor later =
+          CompletableFuture.delayedExecutor(RECONNECT_DELAY_NANOS, TimeUnit.NANOSECONDS);
+      return attemptEnded.thenCompose(
+          undecided ->
+              undecided && !isClosed()
+                  ? CompletableFuture.supplyAsync(this::connect, later).thenCompose(next -> next)
+                  : CompletableFuture.completedFuture(null));
+    }
+  }
+
+  private boolean isClosed() {
+    synchronized (lock) {
+      return closed;
     }
   }
 
@@ -447,7 +460,10 @@ final class OutboundConnection {
     /** One reason for each failed route, so its size is the index of the current route. */
     private final List<String> failures = new ArrayList<>();
 
-    private final CompletableFuture<Void> ended = new CompletableFuture<>();
+    /** Completes with true if the peer was reached, but its release is still unknown. */
+    private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
+
+    private boolean undecided;
     private boolean reachedAnyHost;
     private @Nullable HandshakeResponse nonMemberRejection;
 
@@ -473,10 +489,9 @@ final class OutboundConnection {
         // The peer is unreachable, so an earlier rejection may be out of date.
         rejections.clearRejectionByPeer(peerName);
       }
-      outdated = false;
       failPendingRequests(
           routes.isEmpty() ? peerName + " is no longer a member" : String.join("; ", failures));
-      ended.complete(null);
+      ended.complete(undecided);
     }
 
     private void failRoute(String reason) {
@@ -549,7 +564,7 @@ final class OutboundConnection {
       newChannel.pipeline().addLast("answers", new ResponseHandler());
       outdated = false;
       switchToNewChannel(newChannel, route());
-      ended.complete(null);
+      ended.complete(false);
     }
 
     @Override
@@ -557,11 +572,12 @@ final class OutboundConnection {
       outdated = true;
       rejections.clearRejectionByPeer(peerName);
       failPendingRequests("it runs a release before 1.3.0");
-      ended.complete(null);
+      ended.complete(false);
     }
 
     @Override
     public void onUndecided(String reason) {
+      undecided = true;
       failRoute(reason);
     }
 

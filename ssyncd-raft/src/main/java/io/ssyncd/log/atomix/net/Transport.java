@@ -228,8 +228,8 @@ public final class Transport {
   }
 
   /**
-   * Tries once to connect to every other member, and completes when all attempts have ended. This
-   * does not need {@link #start}.
+   * Tries to connect to every other member, and completes once each is unreachable or its release
+   * is known. This does not need {@link #start}.
    */
   public CompletableFuture<Void> connectToAll() {
     // The source address is that of the listening socket.
@@ -244,7 +244,7 @@ public final class Transport {
   }
 
   /**
-   * Returns whether the latest attempt to connect to the member found a release before 1.3.0. No
+   * Returns whether the member ran a release before 1.3.0 when this member last reached it. No
    * request is sent to such a member, and its requests are refused.
    */
   public boolean isOutdated(String member) {

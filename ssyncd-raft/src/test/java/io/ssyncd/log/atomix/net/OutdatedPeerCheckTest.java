@@ -91,29 +91,32 @@ class OutdatedPeerCheckTest {
   }
 
   @Test
-  void forgetsTheReleaseOfAPeerThatHasStopped() throws IOException {
+  void keepsRejectingAnOutdatedPeerThatItCannotReach() throws IOException {
     b.connectToAll().join();
-    assertThat(b.outdatedMembers()).containsExactly("a");
-
     listener.close();
     awaitFailure(b, "a", "Connection refused");
-    assertThat(b.outdatedMembers()).isEmpty();
+    assertThat(b.outdatedMembers()).containsExactly("a");
   }
 
   @Test
-  void doesNotJudgeAPeerThatStartsDuringTheCheck() {
+  void doesNotMistakeAPeerThatStartsDuringTheCheck() {
     serves = subject -> received.size() > 2;
     b.connectToAll().join();
-    assertThat(b.reasonNotConnected("a")).contains("starting or stopping");
-    assertThat(b.outdatedMembers()).isEmpty();
+    assertThat(b.reasonNotConnected("a")).isNull();
   }
 
   @Test
-  void doesNotJudgeAPeerThatStopsDuringTheCheck() {
-    serves = subject -> received.size() == 1;
+  void doesNotMistakeAPeerThatRestartsDuringTheCheck() {
+    serves = subject -> received.size() == 1 || received.size() > 3;
     b.connectToAll().join();
-    assertThat(b.reasonNotConnected("a")).contains("starting or stopping");
-    assertThat(b.outdatedMembers()).isEmpty();
+    assertThat(b.reasonNotConnected("a")).isNull();
+  }
+
+  @Test
+  void waitsForAnOutdatedPeerThatIsStarting() {
+    serves = subject -> received.size() > 6 && BEFORE_130.contains(subject);
+    b.connectToAll().join();
+    assertThat(b.outdatedMembers()).containsExactly("a");
   }
 
   private void serve() {
