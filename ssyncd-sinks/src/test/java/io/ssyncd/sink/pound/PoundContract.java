@@ -82,7 +82,7 @@ abstract class PoundContract {
         SimulatorSessionType.HEADER,
         "X-User",
         TTL,
-        List.of(SimulatedBackend.of("127.0.0.1", 0), SimulatedBackend.of("127.0.0.1", 0)));
+        List.of(SimulatedBackend.of("127.0.0.1", 8001), SimulatedBackend.of("127.0.0.1", 8002)));
   }
 
   @BeforeEach

@@ -103,7 +103,7 @@ class PoundControlSocketTest extends PoundFixture {
 
   private void assertDaemonSeesRealTimestamps() {
     assertThat(Set.<SessionRecord>copyOf(endpoint.link().mirror().sessions()))
-        .isEqualTo(Set.copyOf(table.asMap().values()));
+        .isEqualTo(Set.copyOf(table.byPosition().values()));
     assertThat(endpoint.source().traffic()).isZero();
   }
 
