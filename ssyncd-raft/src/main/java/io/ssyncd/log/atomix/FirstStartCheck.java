@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
  * keep an upgraded cluster from restarting.
  */
 final class FirstStartCheck {
-  /** An empty file in the log's directory. */
+  /** A file in the log's directory. Only its presence counts. */
   private static final String PASSED = "first-start-checked";
 
   /** Bounds the wait for a stalled DNS lookup, and for a member that is still starting. */
@@ -35,7 +35,7 @@ final class FirstStartCheck {
     Path file = config.directory().resolve(PASSED);
     try {
       if (!hasPassed(config)) {
-        Files.createFile(file);
+        Files.writeString(file, "At the first start, no reachable member was older than 1.3.0.\n");
       }
     } catch (IOException e) {
       throw new LogRefusedException("Cannot create " + file + ": " + e, e);

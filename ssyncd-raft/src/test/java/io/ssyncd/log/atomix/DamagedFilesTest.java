@@ -206,7 +206,7 @@ class DamagedFilesTest {
       // the log and snapshot contain the membership. Without its identity, the log looks like that
       // of an older release, and the other members reject it. A leader sends the commit index
       // again.
-      if (file.endsWith(".lock")
+      if (file.matches(".*\\.lock|first-start-checked")
           || file.matches(".*meta|.*conf|configuration|members|committed|cluster-id|progress")) {
         continue;
       }

@@ -187,10 +187,11 @@ final class OutboundConnection {
       }
       Executor later =
           CompletableFuture.delayedExecutor(RECONNECT_DELAY_NANOS, TimeUnit.NANOSECONDS);
-      return attemptEnded.thenCompose(
+      CompletableFuture<Boolean> attempt = attemptEnded;
+      return attempt.thenCompose(
           undecided ->
               undecided && !isClosed()
-                  ? CompletableFuture.supplyAsync(this::connect, later).thenCompose(next -> next)
+                  ? attempt.thenComposeAsync(again -> connect(), later)
                   : CompletableFuture.completedFuture(null));
     }
   }
