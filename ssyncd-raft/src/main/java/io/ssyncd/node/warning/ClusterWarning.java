@@ -59,7 +59,7 @@ public enum ClusterWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A member's release is too old for this cluster",
-      "Upgrade that member, and keep its data directory.",
+      "Stop that member's daemon, and then upgrade it. Keep its data directory.",
       "The members that the message names run a release before 1.3.0. This member exchanges nothing"
           + " with them, so they count as unreachable.",
       "Stop those members, and [upgrade](../operations/upgrade.md#from-a-release-before-130) them."

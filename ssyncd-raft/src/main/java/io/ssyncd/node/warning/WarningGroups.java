@@ -120,10 +120,16 @@ public final class WarningGroups {
       return null;
     }
     if (entry == ClusterWarning.MEMBER_UNREACHABLE) {
-      // A peer may be unreachable because this member listens only on the loopback address. Treat
-      // any loopback warning as the cause. Do not compare member names here, because the loopback
-      // warning names this member and the "unreachable" warning names the peer.
-      return all.stream().filter(HostWarning.BOUND_TO_LOOPBACK::matches).findFirst().orElse(null);
+      // A peer may be unreachable because this member listens only on the loopback address, or
+      // rejects its release. Do not compare member names here, because those warnings name this
+      // member and the "unreachable" warning names the peer.
+      return all.stream()
+          .filter(
+              cause ->
+                  HostWarning.BOUND_TO_LOOPBACK.matches(cause)
+                      || ClusterWarning.RELEASE_TOO_OLD.matches(cause))
+          .findFirst()
+          .orElse(null);
     }
     return all.stream()
         .filter(

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
+import java.util.function.Consumer;
 
 /** Parses a configuration file as HOCON, and reports I/O, encoding and syntax errors. */
 public final class ConfigFileParser {
@@ -26,11 +27,15 @@ public final class ConfigFileParser {
    * @throws SettingsException if the file cannot be read or parsed
    */
   public static Config parse(Path file) throws SettingsException {
+    return parse(file, warning -> {});
+  }
+
+  static Config parse(Path file, Consumer<String> warnings) throws SettingsException {
     try {
       if (Files.isDirectory(file)) {
         throw new SettingsException(List.of(file + ": is a directory, not a configuration file"));
       }
-      return ConfigLoader.load(file);
+      return ConfigLoader.load(file, warnings);
     } catch (InvalidPathException e) {
       throw invalidPath(file, e);
     } catch (NoSuchFileException e) {

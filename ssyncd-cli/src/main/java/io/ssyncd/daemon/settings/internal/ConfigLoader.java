@@ -25,15 +25,19 @@ import java.io.StringReader;
 import java.net.MalformedURLException;
 import java.net.URISyntaxException;
 import java.net.URL;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.Set;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -58,15 +62,26 @@ final class ConfigLoader {
   private final SubstitutionEstimate substitutions = new SubstitutionEstimate();
   private final ConfigScanner scanner = new ConfigScanner(substitutions);
   private final List<Path> openFiles = new ArrayList<>();
+  private final Set<String> notUtf8 = new LinkedHashSet<>();
   private int bytesLeft = SettingsFile.MAX_BYTES;
   private int includes;
 
   private ConfigLoader() {}
 
-  /** Returns the configuration with its substitutions unresolved. */
-  static Config load(Path file) throws IOException {
+  /**
+   * Returns the configuration with its substitutions unresolved.
+   *
+   * @param warnings is told of a file that is not UTF-8, if that affects only its comments
+   */
+  static Config load(Path file, Consumer<String> warnings) throws IOException {
     ConfigLoader loader = new ConfigLoader();
-    return loader.parseMainFile(file, loader.read(file));
+    Config config = loader.parseMainFile(file, loader.read(file));
+    if (!loader.notUtf8.isEmpty()
+        && config.root().render(ConfigRenderOptions.concise()).contains("\ufffd")) {
+      throw new ConfigException.Generic(String.join("; ", loader.notUtf8));
+    }
+    loader.notUtf8.forEach(warnings);
+    return config;
   }
 
   /** Loads a text as if it were the given file. */
@@ -131,12 +146,18 @@ final class ConfigLoader {
               + SettingsFile.MAX_BYTES
               + " bytes");
     }
+    String text;
     try {
-      return Utf8Text.decode(bytes).lines().collect(Collectors.joining("\n"));
+      text = Utf8Text.decode(bytes);
     } catch (CharConversionException e) {
-      throw new ConfigException.Generic(
-          (openFiles.isEmpty() ? "the file" : file) + " " + e.getMessage(), e);
+      String problem = (openFiles.isEmpty() ? "the file" : file) + " " + e.getMessage();
+      text = new String(bytes, StandardCharsets.UTF_8);
+      if (text.contains("\0")) {
+        throw new ConfigException.Generic(problem, e);
+      }
+      notUtf8.add(problem);
     }
+    return text.lines().collect(Collectors.joining("\n"));
   }
 
   private static ConfigSyntax syntaxOf(Path file) {

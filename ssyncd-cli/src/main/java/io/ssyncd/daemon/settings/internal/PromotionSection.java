@@ -161,7 +161,10 @@ final class PromotionSection {
               addresses::add,
               () ->
                   section.wrong(
-                      key, "must be a list of IP addresses, but contains \"" + address + "\""));
+                      key,
+                      "must be a list of IP addresses without leading zeros, but contains \""
+                          + address
+                          + "\""));
     }
     return addresses;
   }

@@ -42,6 +42,7 @@ import java.util.TreeSet;
 import java.util.function.Function;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import org.slf4j.LoggerFactory;
 
 /**
  * Reads the daemon's HOCON configuration file, whose root section is {@code ssyncd}. Unknown keys
@@ -102,7 +103,11 @@ public final class SettingsFile {
    *     file, line and key
    */
   public static Settings read(Path file) throws SettingsException {
-    return read(ConfigFileParser.parse(file), file);
+    return read(
+        ConfigFileParser.parse(
+            file,
+            warning -> LoggerFactory.getLogger(SettingsFile.class).warn("{}: {}.", file, warning)),
+        file);
   }
 
   /**

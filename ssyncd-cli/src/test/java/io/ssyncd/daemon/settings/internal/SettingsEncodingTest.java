@@ -8,6 +8,8 @@ import java.nio.charset.Charset;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -62,9 +64,19 @@ class SettingsEncodingTest {
 
     file(text, StandardCharsets.UTF_8);
     Path included =
-        Files.writeString(dir.resolve("members.conf"), "a=1\n\n\n# ü", Charset.forName(charset));
+        Files.writeString(dir.resolve("members.conf"), "a=1\n\n\nb=ü", Charset.forName(charset));
     assertThatThrownBy(() -> SettingsFile.read(main))
-        .hasMessage(main + ":5: " + included + problem);
+        .hasMessageEndingWith(": " + included + problem);
+  }
+
+  @Test
+  void latin1InACommentOnlyCausesAWarning() throws Exception {
+    Path main = file(TEXT.replace("müller", "mueller"), StandardCharsets.ISO_8859_1);
+    List<String> warnings = new ArrayList<>();
+
+    assertThat(ConfigFileParser.parse(main, warnings::add).getString("ssyncd.node"))
+        .isEqualTo("lb1");
+    assertThat(warnings).singleElement().asString().contains("is not UTF-8 text (line 1");
   }
 
   @Test

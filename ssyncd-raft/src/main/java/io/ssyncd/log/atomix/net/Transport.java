@@ -475,7 +475,7 @@ public final class Transport {
       all.add(
           new LogWarning(
               "release-too-old",
-              "The release on %s is older than 1.3.0, so this member exchanges nothing with it. Upgrade it, and keep its data directory."
+              "The release on %s is older than 1.3.0, so this member exchanges nothing with it."
                   .formatted(String.join(" and ", outdated))));
     }
     String listenProblem = server.problem();
