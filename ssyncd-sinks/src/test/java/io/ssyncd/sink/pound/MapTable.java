@@ -67,6 +67,14 @@ final class MapTable implements TableView {
     return placed;
   }
 
+  /** Stores all sessions by stable ID, as a leader's source would do first. */
+  void convertToStableIds(HostRecords endpoint) {
+    for (SessionRecord session : asMap().values()) {
+      apply(new Mutation.Delete(session.key()));
+      apply(new Mutation.Put(endpoint.kept(session).orElseThrow()));
+    }
+  }
+
   @Nullable SessionRecord atPosition(SessionKey key) {
     return byPosition().get(key);
   }

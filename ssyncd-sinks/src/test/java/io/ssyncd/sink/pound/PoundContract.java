@@ -19,8 +19,6 @@ import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
-import io.ssyncd.session.Mutation;
-import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.pound.FrameEncoder;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundSource;
@@ -68,7 +66,12 @@ abstract class PoundContract {
   /** Starts a Pound process that keeps its configuration and sockets in the given directory. */
   abstract PoundProcess start(Path poundDirectory, Farm farm) throws IOException;
 
-  private static Farm farm() {
+  /** With port 0, the fixture of a real Pound starts the backend on a free port. */
+  int backendPort(int backend) {
+    return 0;
+  }
+
+  private Farm farm() {
     return new Farm(
         "f1",
         List.of(
@@ -76,13 +79,15 @@ abstract class PoundContract {
             new Farm.SimulatedListener("127.0.0.1", 0, List.of(service("c")))));
   }
 
-  private static SimulatedService service(String name) {
+  private SimulatedService service(String name) {
     return new SimulatedService(
         name,
         SimulatorSessionType.HEADER,
         "X-User",
         TTL,
-        List.of(SimulatedBackend.of("127.0.0.1", 8001), SimulatedBackend.of("127.0.0.1", 8002)));
+        List.of(
+            SimulatedBackend.of("127.0.0.1", backendPort(0)),
+            SimulatedBackend.of("127.0.0.1", backendPort(1))));
   }
 
   @BeforeEach
@@ -321,10 +326,7 @@ abstract class PoundContract {
     replicateSessions(1_000);
     assertThat(write(endpoint).applied()).isEqualTo(1_000);
     // Sessions that are stored by position would be moved, which counts as a deletion.
-    for (SessionRecord session : table.asMap().values()) {
-      table.apply(new Mutation.Delete(session.key()));
-      table.apply(new Mutation.Put(endpoint.kept(session).orElseThrow()));
-    }
+    table.convertToStableIds(endpoint);
     table.host = endpoint;
     endpoint.source().start(intake);
     pound.restartWorker();

@@ -187,6 +187,7 @@ class PoundControlSocketTest extends PoundFixture {
     write(endpoint);
     assertThat(Files.getPosixFilePermissions(journal()))
         .isEqualTo(PosixFilePermissions.fromString("rw-------"));
+    table.convertToStableIds(endpoint);
     endpoint.close();
     // An incomplete block, as after a kill during an append.
     Files.write(journal(), new byte[] {0, 0, 1}, StandardOpenOption.APPEND);

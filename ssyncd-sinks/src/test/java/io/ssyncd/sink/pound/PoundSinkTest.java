@@ -137,7 +137,7 @@ class PoundSinkTest extends PoundFixture {
     assertThat(report.applied()).isEqualTo(1);
     assertThat(sessionsIn(pound)).containsKey(httpKey(0, 0, "new"));
     endpoint.source().start(intake);
-    awaitWithTimeout().until(() -> table.get(httpKey(0, 0, "its-client")) != null);
+    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "its-client")) != null);
     awaitWithTimeout().until(() -> pound.stats().dumps() == dumps + 1);
     assertThat(endpoint.sink().warnings()).isEmpty();
   }

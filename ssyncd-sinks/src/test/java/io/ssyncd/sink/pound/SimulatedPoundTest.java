@@ -8,6 +8,12 @@ import org.junit.jupiter.api.Tag;
 
 @Tag("pound")
 class SimulatedPoundTest extends PoundContract {
+  /** Backends with equal addresses would have the same stable ID. */
+  @Override
+  int backendPort(int backend) {
+    return 8001 + backend;
+  }
+
   @Override
   PoundProcess start(Path where, Farm farm) throws IOException {
     return PoundProcess.startSimulator(where, farm);
