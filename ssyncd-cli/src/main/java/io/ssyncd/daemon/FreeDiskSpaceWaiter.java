@@ -7,6 +7,7 @@ import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.node.warning.HostWarning;
 import java.io.IOException;
+import java.nio.file.NotDirectoryException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -80,6 +81,8 @@ final class FreeDiskSpaceWaiter {
   private long freeBytes() {
     try {
       return space.measure().freeBytes();
+    } catch (NotDirectoryException notCreatedYet) {
+      return Long.MAX_VALUE;
     } catch (IOException e) {
       log.warn("Cannot determine the free disk space in {}.", space.directory(), e);
       return Long.MAX_VALUE;

@@ -658,7 +658,6 @@ public final class AtomixLog implements ReplicatedLog {
     BackupInstaller.discardInterruptedRestore(config.directory());
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
     requireFreeSpace(space);
-    FirstStartCheck.recordPassed(config);
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
     try {
       long last = files.verifyAndRecoverLog(ledgers);

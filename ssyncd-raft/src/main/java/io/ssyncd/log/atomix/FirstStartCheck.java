@@ -4,18 +4,20 @@ import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.net.Transport;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
 
 /**
  * Refuses the first start on a directory while a member runs a release before 1.3.0. The operator
  * can then still return to the old release, because no file has changed.
  *
- * <p>Later starts skip the check, and only reject such a member. Otherwise one forgotten host could
- * keep an upgraded cluster from restarting.
+ * <p>Once the member has had a quorum, its starts skip the check, and only reject such a member.
+ * Otherwise one forgotten host could keep an upgraded cluster from restarting.
  */
 final class FirstStartCheck {
   /** A file in the log's directory. Only its presence counts. */
@@ -30,16 +32,22 @@ final class FirstStartCheck {
     return Files.exists(config.directory().resolve(PASSED));
   }
 
-  /** The file needs no flush, because a start without it only repeats the check. */
-  static void recordPassed(LogConfig config) throws LogRefusedException {
-    Path file = config.directory().resolve(PASSED);
-    try {
-      if (!hasPassed(config)) {
-        Files.writeString(file, "At the first start, no reachable member was older than 1.3.0.\n");
+  /** Returns a periodic task that ends the checks once this member has had a quorum. */
+  static Runnable recordWhen(BooleanSupplier hasQuorum, LogConfig config) {
+    AtomicBoolean recorded = new AtomicBoolean(hasPassed(config));
+    return () -> {
+      if (!recorded.get() && hasQuorum.getAsBoolean()) {
+        try {
+          // The file needs no flush, because a start without it only repeats the check.
+          Files.writeString(
+              config.directory().resolve(PASSED),
+              "This member has had a quorum with release 2.0.0 or later.\n");
+        } catch (IOException e) {
+          throw new UncheckedIOException(e);
+        }
+        recorded.set(true);
       }
-    } catch (IOException e) {
-      throw new LogRefusedException("Cannot create " + file + ": " + e, e);
-    }
+    };
   }
 
   /**

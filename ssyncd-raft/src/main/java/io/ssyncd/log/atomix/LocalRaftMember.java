@@ -166,6 +166,8 @@ final class LocalRaftMember {
     PeriodicRaftTasks checks = new PeriodicRaftTasks(counters.failedTicks);
     logDisk.addChecks(checks);
     cluster.addChecks(checks);
+    checks.add(
+        "record the first quorum", FirstStartCheck.recordWhen(() -> status().quorum(), config));
     var unused =
         listenerThread.scheduleWithFixedDelay(
             checks::run,

@@ -89,6 +89,20 @@ class OutdatedMemberTest {
   }
 
   @Test
+  void startWithoutAQuorumDoesNotEndTheRefusal() {
+    cluster.members().forEach(TestClusterMember::stop);
+    lb3.setInstalledDistribution(UnpackedDistribution.currentBuild());
+    lb3.start();
+    cluster.awaitThat("the missing quorum", () -> lb3.hasWarning("no-quorum"));
+    lb3.stop();
+    lb1.start();
+    lb2.start();
+    cluster.awaitLeader();
+
+    assertThat(lb3.start().daemonProcess().awaitExit()).isEqualTo(78);
+  }
+
+  @Test
   void upgradedMembersRejectAForgottenOneUntilItIsUpgraded() throws IOException {
     cluster.members().forEach(TestClusterMember::stop);
     for (TestClusterMember member : List.of(lb1, lb2)) {
