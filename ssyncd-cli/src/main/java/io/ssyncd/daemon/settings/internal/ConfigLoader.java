@@ -39,7 +39,6 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -157,7 +156,7 @@ final class ConfigLoader {
       }
       notUtf8.add(problem);
     }
-    return text.lines().collect(Collectors.joining("\n"));
+    return text.replaceAll("\r\n?", "\n");
   }
 
   private static ConfigSyntax syntaxOf(Path file) {
