@@ -34,6 +34,7 @@
   </modules>
 
   <properties>
+    <!-- Debian 12, which the package is for, has no later Java. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- When this version was made, whenever it is built: archives of equal sources are equal. -->
@@ -81,7 +82,7 @@
     <!-- Tests and measurements. -->
     <junit.version>5.14.5</junit.version>
     <assertj.version>3.27.7</assertj.version>
-    <awaitility.version>4.4.0</awaitility.version>
+    <awaitility.version>4.4.1</awaitility.version>
     <archunit.version>1.5.1</archunit.version>
     <jazzer.version>0.30.0</jazzer.version>
     <jmh.version>1.37</jmh.version>
@@ -93,17 +94,17 @@
     <errorprone.version>2.42.0</errorprone.version>
     <nullaway.version>0.14.4</nullaway.version>
     <google-java-format.version>1.28.0</google-java-format.version>
-    <spotless.version>3.11.0</spotless.version>
+    <spotless.version>3.12.0</spotless.version>
     <compiler-plugin.version>3.16.0</compiler-plugin.version>
-    <surefire-plugin.version>3.5.6</surefire-plugin.version>
+    <surefire-plugin.version>3.6.1</surefire-plugin.version>
     <jar-plugin.version>3.5.1</jar-plugin.version>
     <resources-plugin.version>3.5.0</resources-plugin.version>
     <clean-plugin.version>3.5.0</clean-plugin.version>
     <dependency-plugin.version>3.11.0</dependency-plugin.version>
-    <enforcer-plugin.version>3.6.3</enforcer-plugin.version>
-    <extra-enforcer-rules.version>1.12.1</extra-enforcer-rules.version>
+    <enforcer-plugin.version>3.7.0</enforcer-plugin.version>
+    <extra-enforcer-rules.version>1.14.0</extra-enforcer-rules.version>
     <assembly-plugin.version>3.8.0</assembly-plugin.version>
-    <antrun-plugin.version>3.1.0</antrun-plugin.version>
+    <antrun-plugin.version>3.2.0</antrun-plugin.version>
     <exec-plugin.version>3.6.4</exec-plugin.version>
     <install-plugin.version>3.2.0</install-plugin.version>
     <deploy-plugin.version>3.2.0</deploy-plugin.version>

@@ -7,7 +7,7 @@
   <parent>
     <groupId>org.springframework.boot</groupId>
     <artifactId>spring-boot-starter-parent</artifactId>
-    <version>4.2.0</version>
+    <version>4.2.1</version>
     <relativePath/>
   </parent>
 
@@ -53,9 +53,9 @@
       <id>lint</id>
       <properties>
         <errorprone.version>2.42.0</errorprone.version>
-        <nullaway.version>0.12.10</nullaway.version>
+        <nullaway.version>0.14.4</nullaway.version>
         <google-java-format.version>1.28.0</google-java-format.version>
-        <spotless.version>3.1.0</spotless.version>
+        <spotless.version>3.12.0</spotless.version>
         <errorprone.args>-Xplugin:ErrorProne</errorprone.args>
       </properties>
       <build>
