@@ -88,12 +88,13 @@
     <jmh.version>1.37</jmh.version>
 
     <!--
-      Build tools. Error Prone 2.42.0 and google-java-format 1.28.0 are the last that run on 17.
+      Build tools. Error Prone 2.42.0 is the last that runs on JDK 17. Spotless cannot run
+      google-java-format 1.37, and its version 2 has another style.
       Surefire 3.7, the enforcer 3.8, exec 3.7 and source 3.5 need Maven 3.9, but Debian 12 has 3.8.
     -->
     <errorprone.version>2.42.0</errorprone.version>
     <nullaway.version>0.14.4</nullaway.version>
-    <google-java-format.version>1.28.0</google-java-format.version>
+    <google-java-format.version>1.36.1</google-java-format.version>
     <spotless.version>3.12.0</spotless.version>
     <compiler-plugin.version>3.16.0</compiler-plugin.version>
     <surefire-plugin.version>3.6.1</surefire-plugin.version>
@@ -712,6 +713,16 @@
           </plugin>
         </plugins>
       </build>
+    </profile>
+    <profile>
+      <!-- The last formatter that runs on JDK 17. It gives the same result, but fails on JDK 25. -->
+      <id>older-jdk</id>
+      <activation>
+        <jdk>[17,21)</jdk>
+      </activation>
+      <properties>
+        <google-java-format.version>1.28.0</google-java-format.version>
+      </properties>
     </profile>
     <profile>
       <!-- Warnings of newer JVMs about what netty, jnr and kryo do. -->

@@ -54,7 +54,6 @@
       <properties>
         <errorprone.version>2.42.0</errorprone.version>
         <nullaway.version>0.14.4</nullaway.version>
-        <google-java-format.version>1.28.0</google-java-format.version>
         <spotless.version>3.12.0</spotless.version>
         <errorprone.args>-Xplugin:ErrorProne</errorprone.args>
       </properties>
@@ -89,7 +88,6 @@
             <configuration>
               <java>
                 <googleJavaFormat>
-                  <version>${google-java-format.version}</version>
                   <reflowLongStrings>true</reflowLongStrings>
                 </googleJavaFormat>
               </java>
