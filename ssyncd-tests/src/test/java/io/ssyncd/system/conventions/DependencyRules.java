@@ -172,13 +172,19 @@ final class DependencyRules {
           .resideInAnyPackage("io.atomix..", "io.netty..", "com.esotericsoftware..");
 
   @ArchTest
-  static final ArchRule theLibraryUsesOnlyTheJdkAndSlf4j =
+  static final ArchRule theLibraryUsesOnlyTheJdkSlf4jAndGuavasParsers =
       classes()
           .that(
               resideInAnyPackage(SESSION, TABLE, LOG, NODE).and(not(resideInAPackage(LOG_ATOMIX))))
           .should()
           .onlyDependOnClassesThat()
-          .resideInAnyPackage(concat(ALWAYS_ALLOWED_PACKAGES, PROJECT_PACKAGES, "org.slf4j.."));
+          .resideInAnyPackage(
+              concat(
+                  ALWAYS_ALLOWED_PACKAGES,
+                  PROJECT_PACKAGES,
+                  "org.slf4j..",
+                  "com.google.common.net",
+                  "com.google.common.primitives"));
 
   @ArchTest
   static final ArchRule sessionPackageDependsOnNoOtherProjectPackage = dependsOnlyOn(SESSION);
@@ -277,7 +283,13 @@ final class DependencyRules {
 
   @ArchTest
   static final ArchRule datasetDiskCodeDoesNotDependOnClusterCode =
-      dependsOnlyOn("io.ssyncd.data.disk", "io.ssyncd.data", CONCURRENT, PROCESS, PROGRAM);
+      dependsOnlyOn(
+          "io.ssyncd.data.disk",
+          "io.ssyncd.data",
+          "io.ssyncd.log.io",
+          CONCURRENT,
+          PROCESS,
+          PROGRAM);
 
   @ArchTest
   static final ArchRule dataPortDependsOnlyOnDatasetApiAndTheLibrary =
