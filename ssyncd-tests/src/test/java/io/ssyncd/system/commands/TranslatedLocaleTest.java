@@ -13,16 +13,16 @@ import org.junit.jupiter.api.Test;
 /** The daemon classifies I/O errors by libc's messages, so they must not be translated. */
 @Tag("commands")
 class TranslatedLocaleTest {
-  private static final String PATH_BELOW_A_FILE = "/etc/passwd/ssyncd.conf";
-  private static final String ENOTDIR = "Not a directory";
+  private static final String OVERLONG_PATH = "/" + "x".repeat(300);
+  private static final String ENAMETOOLONG = "File name too long";
 
   @Test
   void daemonGetsUntranslatedErrors() {
     assumeFalse(
-        errorsInGerman("cat", PATH_BELOW_A_FILE).contains(ENOTDIR), "libc-l10n is not installed");
+        errorsInGerman("cat", OVERLONG_PATH).contains(ENAMETOOLONG), "libc-l10n is not installed");
 
     String daemon = UnpackedDistribution.currentBuild().ssyncdPath().toString();
-    assertThat(errorsInGerman(daemon, "--check", "--config", PATH_BELOW_A_FILE)).contains(ENOTDIR);
+    assertThat(errorsInGerman(daemon, "--check", "--config", OVERLONG_PATH)).contains(ENAMETOOLONG);
   }
 
   private static String errorsInGerman(String... command) {
