@@ -1,8 +1,11 @@
 package io.ssyncd.log.atomix;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.file.AtomicFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -39,9 +42,11 @@ final class FirstStartCheck {
       if (!recorded.get() && hasQuorum.getAsBoolean()) {
         try {
           // The file needs no flush, because a start without it only repeats the check.
-          Files.writeString(
+          AtomicFile.replace(
               config.directory().resolve(PASSED),
-              "This member has had a quorum with release 2.0.0 or later.\n");
+              config.directory().resolve(PASSED + ".new"),
+              "This member has had a quorum with release 2.0.0 or later.\n".getBytes(UTF_8),
+              AtomicFile.FsyncMode.NONE);
         } catch (IOException e) {
           throw new UncheckedIOException(e);
         }
