@@ -153,6 +153,7 @@ class DirectoryPeersTest {
                   case "host" -> Optional.of("127.0.0.1");
                   case "clusterIdentity" -> Optional.of(identity).filter(text -> !text.isEmpty());
                   case "notices" -> notices;
+                  case "isOutdated" -> false;
                   case "publish" -> notices.put(self, (Bytes) arguments[0]);
                   default -> throw new AssertionError("unexpected call of " + method.getName());
                 });

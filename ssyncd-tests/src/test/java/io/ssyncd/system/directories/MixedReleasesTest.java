@@ -36,6 +36,8 @@ class MixedReleasesTest {
     assumeTrue(Files.exists(Path.of("../.git")), "building a release needs the Git history");
     oldRelease = UnpackedDistribution.release("1.3.0");
     trees = new SharedTrees(dir, "");
+    // lb2 keeps the cluster at the old protocol level, so that lb3 can be downgraded.
+    trees.cluster.member("lb2").setInstalledDistribution(oldRelease);
     trees.cluster.member("lb3").setInstalledDistribution(oldRelease);
     run("lb1", "echo | tee deleted1 deleted2 deleted3");
     trees.cluster.start();
