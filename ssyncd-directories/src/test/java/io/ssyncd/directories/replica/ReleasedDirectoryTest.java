@@ -166,8 +166,13 @@ class ReleasedDirectoryTest extends ClusterFixture {
   @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
   void answersEachRequestAsTheReleaseDid(String release) throws Exception {
     unpack(release);
+    // The responses list tombstones that a sweep would remove within a second. The first cleanup,
+    // which expires old ones, is a minute away.
+    try (DirectoryIndex index = new DirectoryIndex(a.data.resolve("uploads.db"))) {
+      index.set(DirectoryIndex.Variable.SWEPT, Long.MAX_VALUE);
+      index.commit();
+    }
     startAfterUpgradeFrom(release);
-    // The responses list old tombstones. The first cleanup, which expires them, is a minute away.
     Map<String, Bytes> recorded = RecordedBytes.read(release, DirectoryRecorder.PROTOCOL);
     List<String> requests =
         recorded.keySet().stream()
