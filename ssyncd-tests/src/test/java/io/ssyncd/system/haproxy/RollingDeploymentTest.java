@@ -381,7 +381,7 @@ class RollingDeploymentTest {
     second.start();
     lb2.replaceInConfigFile("[shop, pool]", "[]");
     lb2.runCtl("reload").assertSuccess();
-    assertPending("shop/web1", "lb2: its daemon is starting, lacks haproxy.server-states");
+    assertPending("shop/web1", "lb2: its daemon is starting, or lacks haproxy.server-states");
 
     lb2.suspend();
     witness.kill();
