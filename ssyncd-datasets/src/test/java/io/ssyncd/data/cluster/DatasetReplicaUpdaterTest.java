@@ -157,6 +157,7 @@ class DatasetReplicaUpdaterTest {
       case "notices" -> new TreeMap<>();
       case "clusterIdentity" -> Optional.empty();
       case "restoredIndex" -> 0L;
+      case "isOutdated" -> false;
       case "table" -> stub(TableView.class, (epoch, none) -> appliedEpoch);
       case "barrier" -> {
         appliedEpoch = committedEpoch;
