@@ -99,9 +99,10 @@ class OperatorTest {
   @Test
   void stopCommandPausesReplicationOfAFarmEvenAfterLeaderChange() {
     TestClusterMember leader = cluster.awaitLeader();
+    // Pound may still hold sessions that another test has cleared from the cluster.
+    int held = sessions(leader, "f2") + 50;
     leader.pound("f2").simulateClientRequests("kept-", 50);
-    int held = leader.pound("f2").sessions().size();
-    cluster.awaitThat("f2 is held", () -> sessions(leader, "f2") >= 50);
+    cluster.awaitThat("f2 is held", () -> sessions(leader, "f2") == held);
 
     assertThat(cluster.followers().get(0).runCtl("stop", "http", "f2").assertSuccess().stdout())
         .isEqualTo("http farm removed\n");
