@@ -257,6 +257,7 @@ class PoundMergeTest {
     addSession("a", "leader", 0);
 
     until("later sessions have arrived", () -> replicatedBackends("b").containsKey("leader"));
+    until("the leader has applied them", () -> replicatedBackends("a").containsKey("leader"));
     assertThat(replicatedBackends("a")).containsOnlyKeys("leader");
     assertThat(endpoints.get("b").source().canReportLocalChangesAsFollower()).isFalse();
   }
