@@ -715,7 +715,7 @@
       </build>
     </profile>
     <profile>
-      <!-- The last formatter that runs on JDK 17. It gives the same result, but fails on JDK 25. -->
+      <!-- The last formatter that runs on JDK 17. It formats like the default version. -->
       <id>older-jdk</id>
       <activation>
         <jdk>[17,21)</jdk>
