@@ -471,11 +471,12 @@ class PoundSourceTest extends PoundFixture {
                     .contains("pound-deaf"));
     // The source reconnects once, because another program's connection may have diverted the
     // events. It then stops retrying.
-    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 3);
+    awaitWithTimeout().until(() -> pound.requests.get() == 3);
     nowS.addAndGet(10_000);
     ((PoundSource) endpoint.source()).expire();
     ((PoundSource) endpoint.source()).tick();
     assertThat(table.size()).isEqualTo(1);
+    assertThat(endpoint.link().status().connections()).isEqualTo(3);
     assertThat(pound.requests).hasValue(3);
   }
 
