@@ -1,5 +1,9 @@
 package io.ssyncd.daemon.vrrp;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+import static io.ssyncd.source.socket.LibC.RUNTIME;
+import static io.ssyncd.source.socket.LibC.require;
+
 import io.ssyncd.node.vrrp.VrrpReceiver;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -11,11 +15,8 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import jnr.constants.platform.Errno;
-import jnr.ffi.LibraryLoader;
 import jnr.ffi.Memory;
 import jnr.ffi.Pointer;
-import jnr.ffi.Runtime;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Reads raw IP sockets, as keepalived does (raw(7)). The kernel gives each socket its own copy of a
@@ -46,32 +47,13 @@ public final class RawVrrpReceiver implements VrrpReceiver {
   private static final int STRUCT_BYTES = 64;
   private static final int MAX_PACKETS_PER_CALL = 512;
 
-  /** The required libc functions. The interface is public because jnr-ffi implements it. */
-  public interface LibC {
-    int socket(int domain, int type, int protocol);
-
-    int fchown(int fd, int user, int group);
-
-    int setsockopt(int fd, int level, int name, int[] value, int length);
-
-    int getsockopt(int fd, int level, int name, int[] value, int[] length);
-
-    int recvmsg(int fd, Pointer message, int flags);
-
-    @Nullable String if_indextoname(int index, Pointer name);
-
-    int close(int fd);
-  }
-
-  private final LibC libc = LibraryLoader.create(LibC.class).load("c");
-  private final Runtime runtime = Runtime.getRuntime(libc);
-  private final long wordBytes = runtime.addressSize();
-  private final Pointer message = Memory.allocateDirect(runtime, STRUCT_BYTES, true);
-  private final Pointer vector = Memory.allocateDirect(runtime, STRUCT_BYTES);
-  private final Pointer sender = Memory.allocateDirect(runtime, STRUCT_BYTES);
-  private final Pointer control = Memory.allocateDirect(runtime, STRUCT_BYTES);
-  private final Pointer deviceName = Memory.allocateDirect(runtime, STRUCT_BYTES);
-  private final Pointer data = Memory.allocateDirect(runtime, PACKET_BYTES);
+  private final long wordBytes = RUNTIME.addressSize();
+  private final Pointer message = Memory.allocateDirect(RUNTIME, STRUCT_BYTES, true);
+  private final Pointer vector = Memory.allocateDirect(RUNTIME, STRUCT_BYTES);
+  private final Pointer sender = Memory.allocateDirect(RUNTIME, STRUCT_BYTES);
+  private final Pointer control = Memory.allocateDirect(RUNTIME, STRUCT_BYTES);
+  private final Pointer deviceName = Memory.allocateDirect(RUNTIME, STRUCT_BYTES);
+  private final Pointer data = Memory.allocateDirect(RUNTIME, PACKET_BYTES);
   private final Map<Transport, Integer> sockets = new EnumMap<>(Transport.class);
 
   @Override
@@ -85,7 +67,7 @@ public final class RawVrrpReceiver implements VrrpReceiver {
         overflowed |= !drain(fd, transport, packets);
       } else if (fd != null) {
         sockets.remove(transport);
-        libc.close(fd);
+        LIBC.close(fd);
       } else if (transports.contains(transport)) {
         sockets.put(transport, open(transport));
       }
@@ -95,23 +77,23 @@ public final class RawVrrpReceiver implements VrrpReceiver {
 
   @Override
   public void close() {
-    sockets.values().forEach(libc::close);
+    sockets.values().forEach(LIBC::close);
     sockets.clear();
   }
 
   private int open(Transport transport) throws IOException {
     boolean v6 = transport == Transport.IPV6;
     int protocol = transport == Transport.IPV4_AH ? IPPROTO_AH : IPPROTO_VRRP;
-    int fd = libc.socket(v6 ? AF_INET6 : AF_INET, SOCK_RAW | SOCK_CLOEXEC, protocol);
+    int fd = LIBC.socket(v6 ? AF_INET6 : AF_INET, SOCK_RAW | SOCK_CLOEXEC, protocol);
     require(fd, "open a raw socket, which needs CAP_NET_RAW");
     try {
-      require(libc.fchown(fd, SOCKET_OWNER, -1), "mark its raw socket, which needs CAP_CHOWN");
+      require(LIBC.fchown(fd, SOCKET_OWNER, -1), "mark its raw socket, which needs CAP_CHOWN");
       int level = v6 ? IPPROTO_IPV6 : IPPROTO_IP;
       int option = v6 ? IPV6_RECVPKTINFO : IP_PKTINFO;
-      require(libc.setsockopt(fd, level, option, new int[] {1}, 4), "configure its raw socket");
+      require(LIBC.setsockopt(fd, level, option, new int[] {1}, 4), "configure its raw socket");
       return fd;
     } catch (IOException e) {
-      libc.close(fd);
+      LIBC.close(fd);
       throw e;
     }
   }
@@ -119,7 +101,7 @@ public final class RawVrrpReceiver implements VrrpReceiver {
   private boolean isNearlyFull(int fd) throws IOException {
     int[] usedAndLimit = new int[2];
     require(
-        libc.getsockopt(fd, SOL_SOCKET, SO_MEMINFO, usedAndLimit, new int[] {8}),
+        LIBC.getsockopt(fd, SOL_SOCKET, SO_MEMINFO, usedAndLimit, new int[] {8}),
         "query its raw socket");
     return usedAndLimit[0] > usedAndLimit[1] - 2 * PACKET_BYTES;
   }
@@ -132,7 +114,7 @@ public final class RawVrrpReceiver implements VrrpReceiver {
     long info = wordBytes + 8;
     for (int count = 0; count < MAX_PACKETS_PER_CALL; count++) {
       int length = receiveOne(fd);
-      if (length < 0 && runtime.getLastError() == Errno.EAGAIN.intValue()) {
+      if (length < 0 && RUNTIME.getLastError() == Errno.EAGAIN.intValue()) {
         return true;
       }
       require(length, "read its raw socket");
@@ -163,23 +145,16 @@ public final class RawVrrpReceiver implements VrrpReceiver {
     message.putNativeLong(3 * wordBytes, 1);
     message.putPointer(4 * wordBytes, control);
     message.putNativeLong(5 * wordBytes, STRUCT_BYTES);
-    return libc.recvmsg(fd, message, MSG_DONTWAIT);
+    return LIBC.recvmsg(fd, message, MSG_DONTWAIT);
   }
 
   private String nameOfDevice(int index) {
-    return Objects.requireNonNullElse(libc.if_indextoname(index, deviceName), "");
+    return Objects.requireNonNullElse(LIBC.if_indextoname(index, deviceName), "");
   }
 
   private static byte[] copy(Pointer from, long offset, int length) {
     byte[] bytes = new byte[length];
     from.get(offset, bytes, 0, length);
     return bytes;
-  }
-
-  private void require(int result, String action) throws IOException {
-    if (result < 0) {
-      int error = runtime.getLastError();
-      throw new IOException("ssyncd cannot " + action + " (" + Errno.valueOf(error).name() + ")");
-    }
   }
 }

@@ -1,15 +1,14 @@
 package io.ssyncd.source.iptables;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+
+import io.ssyncd.source.socket.LibC;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import jnr.constants.platform.Errno;
-import jnr.ffi.LastError;
-import jnr.ffi.LibraryLoader;
-import jnr.ffi.Runtime;
 
 /**
  * Reads the nat table of iptables-legacy. The numbers and offsets are those of {@code
@@ -54,19 +53,7 @@ final class LegacyNatTable {
    */
   private static final int ATTEMPTS = 3;
 
-  /**
-   * The libc functions that read the nat table. The interface is public because jnr-ffi generates a
-   * class that implements it.
-   */
-  public interface LibC {
-    int socket(int domain, int type, int protocol);
-
-    int getsockopt(int fd, int level, int name, byte[] value, int[] length);
-
-    int close(int fd);
-  }
-
-  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
+  private static final String ACTION = "read the nat table of iptables-legacy";
 
   private LegacyNatTable() {}
 
@@ -78,13 +65,13 @@ final class LegacyNatTable {
     }
     int fd = LIBC.socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0) {
-      throw lastErrorAsException();
+      throw LibC.cannot(ACTION);
     }
     try {
       for (int attempt = 1; ; attempt++) {
         ByteBuffer info = newRequestBuffer(INFO_BYTES);
         if (!tryGetSocketOption(fd, IPT_SO_GET_INFO, info)) {
-          throw lastErrorAsException();
+          throw LibC.cannot(ACTION);
         }
         int size = info.getInt(INFO_SIZE);
         ByteBuffer entries = newRequestBuffer(FIRST_ENTRY + size).putInt(ENTRIES_SIZE, size);
@@ -92,7 +79,7 @@ final class LegacyNatTable {
           return parse(entries);
         }
         if (attempt == ATTEMPTS) {
-          throw lastErrorAsException();
+          throw LibC.cannot(ACTION);
         }
       }
     } finally {
@@ -109,11 +96,6 @@ final class LegacyNatTable {
   private static boolean tryGetSocketOption(int fd, int option, ByteBuffer value) {
     int[] length = {value.capacity()};
     return LIBC.getsockopt(fd, IPPROTO_IP, option, value.array(), length) == 0;
-  }
-
-  private static IOException lastErrorAsException() {
-    Errno error = Errno.valueOf(LastError.getLastError(Runtime.getRuntime(LIBC)));
-    return new IOException("cannot read the nat table of iptables-legacy: " + error.description());
   }
 
   private static NatRules parse(ByteBuffer entries) {

@@ -1,5 +1,8 @@
 package io.ssyncd.source.nft;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+import static io.ssyncd.source.socket.LibC.RUNTIME;
+
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -8,11 +11,6 @@ import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import jnr.constants.platform.Errno;
-import jnr.ffi.LastError;
-import jnr.ffi.LibraryLoader;
-import jnr.ffi.Runtime;
-import jnr.ffi.annotations.In;
-import jnr.ffi.annotations.Out;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -54,36 +52,6 @@ final class NetlinkSocket implements Closeable {
 
   /** The size of the receive buffer. The kernel sends at most 32 KB per datagram of a dump. */
   private static final int DATAGRAM_BYTES = 64 * 1024;
-
-  /**
-   * The required libc functions. The interface is public because jnr-ffi generates a class that
-   * implements it.
-   */
-  public interface LibC {
-    /** See {@code man 2 socket}. */
-    int socket(int domain, int type, int protocol);
-
-    /** See {@code man 2 bind}. */
-    int bind(int fd, @In ByteBuffer address, int length);
-
-    /** See {@code man 2 getsockname}. */
-    int getsockname(int fd, @Out ByteBuffer address, ByteBuffer length);
-
-    /** See {@code man 2 setsockopt}. */
-    int setsockopt(int fd, int level, int name, @In ByteBuffer value, int length);
-
-    /** See {@code man 2 send}. */
-    long send(int fd, @In ByteBuffer bytes, long length, int flags);
-
-    /** See {@code man 2 recv}. */
-    long recv(int fd, @Out ByteBuffer bytes, long length, int flags);
-
-    /** See {@code man 2 close}. */
-    int close(int fd);
-  }
-
-  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
-  private static final Runtime RUNTIME = Runtime.getRuntime(LIBC);
 
   /**
    * The port IDs of this process's netlink sockets. Change events carry the originator's port ID,
@@ -158,11 +126,13 @@ final class NetlinkSocket implements Closeable {
 
   private @Nullable NetlinkMessages receiveEvents(int flags) throws IOException {
     long length = recvRetryingOnEintr(flags);
-    if (length < 0 && lastErrno() == Errno.ENOBUFS.intValue()) {
+    if (length < 0 && RUNTIME.getLastError() == Errno.ENOBUFS.intValue()) {
       return null;
     }
     in.limit(
-        length < 0 && lastErrno() == Errno.EAGAIN.intValue() ? 0 : requireSuccess("recv", length));
+        length < 0 && RUNTIME.getLastError() == Errno.EAGAIN.intValue()
+            ? 0
+            : requireSuccess("recv", length));
     return new NetlinkMessages(in);
   }
 
@@ -244,7 +214,7 @@ final class NetlinkSocket implements Closeable {
     long sent;
     do {
       sent = LIBC.send(fd, messages, messages.remaining(), 0);
-    } while (sent < 0 && lastErrno() == Errno.EINTR.intValue());
+    } while (sent < 0 && RUNTIME.getLastError() == Errno.EINTR.intValue());
     requireSuccess("send", sent);
   }
 
@@ -253,7 +223,7 @@ final class NetlinkSocket implements Closeable {
     datagramCreatedMs = calledMs;
     calledMs = System.currentTimeMillis();
     long length = recvRetryingOnEintr(0);
-    if (length < 0 && lastErrno() == Errno.EAGAIN.intValue()) {
+    if (length < 0 && RUNTIME.getLastError() == Errno.EAGAIN.intValue()) {
       throw new IOException(
           errorContext
               + ": the kernel did not respond to a netlink request within "
@@ -267,7 +237,7 @@ final class NetlinkSocket implements Closeable {
     long length;
     do {
       length = LIBC.recv(fd, in.clear(), in.capacity(), flags);
-    } while (length < 0 && lastErrno() == Errno.EINTR.intValue());
+    } while (length < 0 && RUNTIME.getLastError() == Errno.EINTR.intValue());
     return length;
   }
 
@@ -303,7 +273,7 @@ final class NetlinkSocket implements Closeable {
       throws IOException {
     ByteBuffer value = allocateNativeBuffer(Integer.BYTES).putInt(0, bytes);
     int result = LIBC.setsockopt(fd, SOL_SOCKET, privilegedOption, value, Integer.BYTES);
-    if (result < 0 && lastErrno() == Errno.EPERM.intValue()) {
+    if (result < 0 && RUNTIME.getLastError() == Errno.EPERM.intValue()) {
       setOption(SOL_SOCKET, fallbackOption, bytes);
     } else {
       requireSuccess("setsockopt", result);
@@ -315,14 +285,13 @@ final class NetlinkSocket implements Closeable {
     requireSuccess("setsockopt", LIBC.setsockopt(fd, level, name, bytes, Integer.BYTES));
   }
 
-  private static int lastErrno() {
-    return LastError.getLastError(RUNTIME);
-  }
-
   private static int requireSuccess(String systemCallName, long result) throws IOException {
     if (result < 0) {
       throw new IOException(
-          "the netlink call " + systemCallName + " failed: " + describeErrno(lastErrno()));
+          "the netlink call "
+              + systemCallName
+              + " failed: "
+              + describeErrno(RUNTIME.getLastError()));
     }
     return (int) result;
   }

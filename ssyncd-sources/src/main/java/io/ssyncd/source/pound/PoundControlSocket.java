@@ -1,6 +1,10 @@
 package io.ssyncd.source.pound;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+import static io.ssyncd.source.socket.LibC.RUNTIME;
+
 import io.ssyncd.session.HttpKey;
+import io.ssyncd.source.socket.LibC;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -14,10 +18,8 @@ import java.util.function.IntPredicate;
 import jnr.constants.platform.Errno;
 import jnr.constants.platform.SocketLevel;
 import jnr.constants.platform.SocketOption;
-import jnr.ffi.LibraryLoader;
 import jnr.ffi.Memory;
 import jnr.ffi.Pointer;
-import jnr.ffi.Runtime;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,22 +45,6 @@ final class PoundControlSocket {
   private static final int SOCKADDR_BYTES = 110;
   private static final int UCRED_BYTES = 12;
   private static final int UCRED_UID_OFFSET = 4;
-
-  /** The libc functions in use. jnr requires the interface to be public. */
-  public interface LibC {
-    int socket(int domain, int type, int protocol);
-
-    int connect(int fd, Pointer address, int length);
-
-    int getsockopt(int fd, int level, int option, Pointer value, Pointer length);
-
-    long send(int fd, Pointer data, long length, int flags);
-
-    int close(int fd);
-  }
-
-  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
-  private static final Runtime RUNTIME = Runtime.getRuntime(LIBC);
 
   private final IntPredicate isTrustedUid;
   private final Duration timeout;
@@ -109,13 +95,13 @@ final class PoundControlSocket {
 
     int fd = LIBC.socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) {
-      throw lastError("create a socket");
+      throw LibC.cannot("create a socket");
     }
     try {
       connect(fd);
       checkOwner(fd);
       if (LIBC.send(fd, nativeCommand, COMMAND_BYTES, MSG_NOSIGNAL) != COMMAND_BYTES) {
-        throw lastError("send a command");
+        throw LibC.cannot("send a command");
       }
     } finally {
       LIBC.close(fd);
@@ -126,7 +112,7 @@ final class PoundControlSocket {
     long began = System.nanoTime();
     while (LIBC.connect(fd, address, SOCKADDR_BYTES) < 0) {
       if (RUNTIME.getLastError() != Errno.EAGAIN.intValue()) {
-        throw lastError("connect");
+        throw LibC.cannot("connect");
       }
       if (System.nanoTime() - began > timeout.toNanos()) {
         throw new IOException("Pound has stopped accepting connections");
@@ -143,7 +129,7 @@ final class PoundControlSocket {
   private void checkOwner(int fd) throws IOException {
     credentialsLength.putInt(0, UCRED_BYTES);
     if (LIBC.getsockopt(fd, SOL_SOCKET, SO_PEERCRED, credentials, credentialsLength) < 0) {
-      throw lastError("identify the listening process");
+      throw LibC.cannot("identify the listening process");
     }
     int pid = credentials.getInt(0);
     int uid = credentials.getInt(UCRED_UID_OFFSET);
@@ -156,10 +142,5 @@ final class PoundControlSocket {
     } else if (owner.pid() != pid || owner.uid() != uid) {
       throw new IOException("another process has replaced the socket");
     }
-  }
-
-  private static IOException lastError(String action) {
-    int error = RUNTIME.getLastError();
-    return new IOException("cannot " + action + ": " + Errno.valueOf(error).description());
   }
 }

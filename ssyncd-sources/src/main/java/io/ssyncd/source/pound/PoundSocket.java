@@ -1,6 +1,9 @@
 package io.ssyncd.source.pound;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+
 import io.ssyncd.node.warning.PoundWarning;
+import io.ssyncd.source.socket.LibC;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -10,11 +13,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import jnr.constants.platform.Errno;
 import jnr.enxio.channels.Native;
-import jnr.ffi.LibraryLoader;
-import jnr.ffi.Runtime;
-import jnr.ffi.annotations.Out;
-import jnr.ffi.types.size_t;
-import jnr.ffi.types.ssize_t;
 import jnr.unixsocket.Credentials;
 import jnr.unixsocket.UnixSocketAddress;
 import jnr.unixsocket.UnixSocketChannel;
@@ -32,14 +30,6 @@ final class PoundSocket implements Closeable {
   static final Duration SEND_TIMEOUT = Duration.ofMillis(200);
 
   private static final int MSG_DONTWAIT = 0x40;
-
-  /** The interface is public because jnr-ffi generates its implementation. */
-  public interface LibC {
-    @ssize_t
-    int recv(int fd, @Out ByteBuffer into, @size_t long length, int flags);
-  }
-
-  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
 
   private final UnixSocketChannel channel;
   private final SocketQueueInspector queue;
@@ -144,7 +134,7 @@ final class PoundSocket implements Closeable {
     if (n == 0) {
       return -1;
     }
-    Errno error = Errno.valueOf(Runtime.getRuntime(LIBC).getLastError());
+    Errno error = LibC.lastError();
     return switch (error) {
       case EAGAIN, EWOULDBLOCK -> 0;
       case ECONNRESET -> -1;

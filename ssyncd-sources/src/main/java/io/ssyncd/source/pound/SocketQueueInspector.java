@@ -1,10 +1,11 @@
 package io.ssyncd.source.pound;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+import static io.ssyncd.source.socket.LibC.RUNTIME;
+
 import java.util.OptionalInt;
-import jnr.ffi.LibraryLoader;
 import jnr.ffi.Memory;
 import jnr.ffi.Pointer;
-import jnr.ffi.Runtime;
 import jnr.ffi.byref.IntByReference;
 
 /**
@@ -27,20 +28,8 @@ final class SocketQueueInspector {
   private static final long TIOCOUTQ = 0x5411;
   private static final int POLLFD_BYTES = 8;
 
-  /**
-   * The libc functions that jnr-unixsocket does not provide. The interface is public because
-   * jnr-ffi generates its implementation.
-   */
-  public interface LibC {
-    int ioctl(int fd, long request, IntByReference value);
-
-    int poll(Pointer descriptors, long count, int timeoutMs);
-  }
-
-  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
-
   private final int fd;
-  private final Pointer pollfd = Memory.allocateDirect(Runtime.getRuntime(LIBC), POLLFD_BYTES);
+  private final Pointer pollfd = Memory.allocateDirect(RUNTIME, POLLFD_BYTES);
   private final IntByReference value = new IntByReference();
 
   SocketQueueInspector(int fd) {

@@ -1,12 +1,12 @@
 package io.ssyncd.source.pound;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.BasicFileAttributes;
-import jnr.ffi.LibraryLoader;
-import jnr.ffi.Pointer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -21,20 +21,6 @@ import org.slf4j.LoggerFactory;
  */
 final class ThirdPartyConnectionDetector {
   private static final Logger log = LoggerFactory.getLogger(ThirdPartyConnectionDetector.class);
-
-  /**
-   * The required libc function. The interface is public because jnr-ffi generates a class that
-   * implements it.
-   */
-  public interface LibC {
-    /**
-     * See {@code man 3 lutimes}. With null times, the call needs only write permission, not
-     * ownership.
-     */
-    int lutimes(String path, @Nullable Pointer times);
-  }
-
-  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
 
   private final Path socket;
   private final BasicFileAttributes touched;

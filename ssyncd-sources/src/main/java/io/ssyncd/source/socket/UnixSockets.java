@@ -1,5 +1,7 @@
 package io.ssyncd.source.socket;
 
+import static io.ssyncd.source.socket.LibC.LIBC;
+
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -7,9 +9,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import jnr.constants.platform.Errno;
-import jnr.ffi.LibraryLoader;
-import jnr.ffi.Runtime;
-import jnr.ffi.annotations.In;
 
 /** Tells a Unix stream socket of a running process from a file that a dead process left behind. */
 public final class UnixSockets {
@@ -20,17 +19,6 @@ public final class UnixSockets {
 
   /** The size of {@code struct sockaddr_un}: the family, and a path that ends with a zero byte. */
   private static final int ADDRESS_BYTES = 110;
-
-  /** The interface is public because jnr-ffi generates its implementation. */
-  public interface LibC {
-    int socket(int domain, int type, int protocol);
-
-    int connect(int fd, @In byte[] address, int length);
-
-    int close(int fd);
-  }
-
-  private static final LibC LIBC = LibraryLoader.create(LibC.class).load("c");
 
   private UnixSockets() {}
 
@@ -51,13 +39,13 @@ public final class UnixSockets {
     address.putShort(AF_UNIX).put(name);
     int fd = LIBC.socket(AF_UNIX, DATAGRAM_CLOSE_ON_EXEC, 0);
     if (fd < 0) {
-      throw new IOException("cannot create a socket: " + lastError().description());
+      throw LibC.cannot("create a socket");
     }
     try {
       if (LIBC.connect(fd, address.array(), ADDRESS_BYTES) == 0) {
         return false;
       }
-      Errno error = lastError();
+      Errno error = LibC.lastError();
       return switch (error) {
         case EPROTOTYPE -> true;
         case ECONNREFUSED, ENOENT -> false;
@@ -66,9 +54,5 @@ public final class UnixSockets {
     } finally {
       int unused = LIBC.close(fd);
     }
-  }
-
-  private static Errno lastError() {
-    return Errno.valueOf(Runtime.getRuntime(LIBC).getLastError());
   }
 }
