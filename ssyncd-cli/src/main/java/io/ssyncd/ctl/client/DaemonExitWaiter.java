@@ -2,10 +2,7 @@ package io.ssyncd.ctl.client;
 
 import io.ssyncd.cli.response.HandoverResponses.QuitResponse;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
-import java.io.IOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.Path;
+import io.ssyncd.log.process.ProcessStat;
 import java.time.Duration;
 
 /** Waits for the daemon's process to exit after a shutdown request. */
@@ -29,29 +26,16 @@ public final class DaemonExitWaiter {
     long pid = response.pid();
     long deadlineNanos = System.nanoTime() + TIMEOUT.plusSeconds(response.delaySeconds()).toNanos();
     try (TerminalProgressLine unused = context.startProgress("waiting for the daemon to exit")) {
-      while (pid > 0 && isRunning(pid) && System.nanoTime() - deadlineNanos < 0) {
+      while (pid > 0
+          && ProcessStat.read(pid).filter(ProcessStat::isAlive).isPresent()
+          && System.nanoTime() - deadlineNanos < 0) {
         Thread.sleep(POLL_INTERVAL.toMillis());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    return pid > 0 && !isRunning(pid)
+    return pid > 0 && ProcessStat.read(pid).filter(ProcessStat::isAlive).isEmpty()
         ? "The daemon on this host has stopped."
         : "The daemon on this host is still shutting down.";
-  }
-
-  /**
-   * Returns whether a process is alive. A zombie counts as exited, because it has released all of
-   * its resources.
-   */
-  private static boolean isRunning(long pid) {
-    try {
-      String stat =
-          Files.readString(Path.of("/proc/" + pid + "/stat"), StandardCharsets.ISO_8859_1);
-      char state = stat.charAt(stat.lastIndexOf(')') + 2);
-      return state != 'Z' && state != 'X';
-    } catch (IOException gone) {
-      return false;
-    }
   }
 }

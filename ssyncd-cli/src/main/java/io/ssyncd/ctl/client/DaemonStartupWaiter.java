@@ -1,5 +1,7 @@
 package io.ssyncd.ctl.client;
 
+import io.ssyncd.log.process.ProcessStat;
+import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
@@ -20,15 +22,6 @@ public final class DaemonStartupWaiter {
 
   private static final Duration POLL = Duration.ofMillis(50);
   private static final String MAIN = "io.ssyncd.daemon.Main";
-
-  /**
-   * The index of the process start time among the fields that follow the command name in {@code
-   * /proc/PID/stat}.
-   */
-  private static final int START_TIME_FIELD = 19;
-
-  /** USER_HZ, the unit of times in /proc on every architecture that Java runs on. */
-  private static final double TICKS_PER_SECOND = 100;
 
   private final Duration maxStartupTime;
   private final long deadlineNanos;
@@ -64,33 +57,29 @@ public final class DaemonStartupWaiter {
 
   private boolean isDaemonStarting() {
     try (DirectoryStream<Path> processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
-      double uptime =
-          Double.parseDouble(Files.readString(Path.of("/proc/uptime")).split(" ", 2)[0]);
+      Duration uptime = MemberRuntime.system().uptime();
       for (Path process : processes) {
         if (isRecentlyStartedDaemonProcess(process, uptime)) {
           return true;
         }
       }
-    } catch (IOException | NumberFormatException e) {
+    } catch (IOException e) {
       return false; // Without /proc, a starting daemon cannot be detected.
     }
     return false;
   }
 
-  private boolean isRecentlyStartedDaemonProcess(
-      Path procPidDirectory, double systemUptimeSeconds) {
+  private boolean isRecentlyStartedDaemonProcess(Path procPidDirectory, Duration uptime) {
     try {
-      String stat = Files.readString(procPidDirectory.resolve("stat"), StandardCharsets.ISO_8859_1);
-      String[] fields = stat.substring(stat.lastIndexOf(')') + 2).split(" ");
-      double age =
-          systemUptimeSeconds - Long.parseLong(fields[START_TIME_FIELD]) / TICKS_PER_SECOND;
-      if (age > maxStartupTime.toSeconds()) {
+      if (ProcessStat.read(procPidDirectory)
+          .filter(stat -> stat.ageAt(uptime).compareTo(maxStartupTime) <= 0)
+          .isEmpty()) {
         return false;
       }
       String line =
           Files.readString(procPidDirectory.resolve("cmdline"), StandardCharsets.ISO_8859_1);
       return line.contains("\0" + MAIN + "\0") || line.contains("/ssyncd\0");
-    } catch (IOException | NumberFormatException e) {
+    } catch (IOException e) {
       // Ignore the error, which means that the process has exited or that this user cannot read its
       // /proc entry.
       return false;

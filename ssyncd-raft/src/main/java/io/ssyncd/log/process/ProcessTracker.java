@@ -125,19 +125,8 @@ public final class ProcessTracker {
    */
   private static boolean isInExecve(Path process) {
     return Files.exists(process.resolve("exe"))
-        && (readEnvironmentEndAddress(process) == 0
+        && (ProcessStat.read(process).map(ProcessStat::environmentEnd).orElse(-1L) == 0
             || !readOrEmpty(process.resolve("environ")).isEmpty());
-  }
-
-  /**
-   * Returns the end address of a process's environment, which is field 51 of /proc/PID/stat, or -1
-   * if it is unreadable. Parsing starts after field 2, because that field holds the program name,
-   * which may contain spaces.
-   */
-  private static long readEnvironmentEndAddress(Path process) {
-    String stat = readOrEmpty(process.resolve("stat"));
-    String[] fromThird = stat.substring(stat.lastIndexOf(')') + 1).strip().split(" ");
-    return fromThird.length > 48 ? Long.parseUnsignedLong(fromThird[48]) : -1;
   }
 
   /**

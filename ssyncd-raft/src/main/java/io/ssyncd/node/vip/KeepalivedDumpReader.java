@@ -6,6 +6,7 @@ import static java.nio.file.StandardOpenOption.CREATE;
 
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.log.process.ProcessStat;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.KeepalivedDump.Link;
 import java.io.IOException;
@@ -147,12 +148,10 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
     return new KeepalivedDump(List.copyOf(instances), links, startupDelay);
   }
 
-  /** The start time is field 22 of stat, in hundredths of a second of uptime (proc(5)). */
   private static Duration ageOf(Path process) throws IOException {
-    String stat = read(process.resolve("stat"));
-    long started = Long.parseLong(stat.substring(stat.lastIndexOf(") ") + 2).split(" ", -1)[19]);
-    double uptime = Double.parseDouble(read(PROC.resolve("uptime")).split(" ", 2)[0]);
-    return Duration.ofMillis(Math.round(uptime * 1_000) - started * 10);
+    return ProcessStat.read(process)
+        .orElseThrow(() -> new NoSuchFileException(process.toString()))
+        .ageAt(MemberRuntime.system().uptime());
   }
 
   /**

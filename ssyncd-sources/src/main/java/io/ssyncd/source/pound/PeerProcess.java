@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import io.ssyncd.log.process.ProcessStat;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -40,8 +41,8 @@ public record PeerProcess(long pid, long startTicks) {
    * Returns the process that currently has the PID, or empty if there is none or it is a zombie.
    */
   static Optional<PeerProcess> findRunning(long pid) {
-    return ProcStatEntry.readForPid(pid)
-        .filter(ProcStatEntry::isAlive)
+    return ProcessStat.read(pid)
+        .filter(ProcessStat::isAlive)
         .map(stat -> new PeerProcess(pid, stat.startTicks()));
   }
 
@@ -52,7 +53,7 @@ public record PeerProcess(long pid, long startTicks) {
 
   /** Returns whether a signal or a debugger has stopped this process. */
   boolean isSuspendedBySignalOrDebugger() {
-    return ProcStatEntry.readForPid(pid)
+    return ProcessStat.read(pid)
         .filter(stat -> stat.startTicks() == startTicks)
         .filter(stat -> stat.state() == 'T' || stat.state() == 't')
         .isPresent();
@@ -65,7 +66,7 @@ public record PeerProcess(long pid, long startTicks) {
    *     has exited
    */
   Optional<Long> estimateConfigLoadTimeMs() {
-    List<ProcStatEntry> line = listPoundProcessLineage();
+    List<ProcessStat> line = listPoundProcessLineage();
     if (line.isEmpty()) {
       return Optional.empty();
     }
@@ -118,15 +119,13 @@ public record PeerProcess(long pid, long startTicks) {
    * The first element is normally Pound's monitor (parent) process. Returns an empty list if this
    * process has exited.
    */
-  private List<ProcStatEntry> listPoundProcessLineage() {
-    Deque<ProcStatEntry> line = new ArrayDeque<>();
-    ProcStatEntry.readForPid(pid)
-        .filter(stat -> stat.startTicks() == startTicks)
-        .ifPresent(line::add);
+  private List<ProcessStat> listPoundProcessLineage() {
+    Deque<ProcessStat> line = new ArrayDeque<>();
+    ProcessStat.read(pid).filter(stat -> stat.startTicks() == startTicks).ifPresent(line::add);
     while (!line.isEmpty() && line.size() <= MAX_ANCESTORS) {
-      ProcStatEntry eldest = line.getFirst();
-      Optional<ProcStatEntry> parent =
-          ProcStatEntry.readForPid(eldest.parent()).filter(eldest::isForkOf);
+      ProcessStat eldest = line.getFirst();
+      Optional<ProcessStat> parent =
+          ProcessStat.read(eldest.parent()).filter(each -> isForkOf(eldest, each));
       if (parent.isEmpty()) {
         break;
       }
@@ -153,49 +152,17 @@ public record PeerProcess(long pid, long startTicks) {
     }
   }
 
-  /** The relevant fields of {@code /proc/PID/stat}. */
-  private record ProcStatEntry(long pid, String name, char state, long parent, long startTicks) {
-    static Optional<ProcStatEntry> readForPid(long pid) {
-      if (pid <= 0) {
-        return Optional.empty();
-      }
-      try {
-        // The process name is in parentheses and may itself contain parentheses and spaces, so
-        // search for the last closing one.
-        String line = Files.readString(procFilePath(pid, "stat"), StandardCharsets.ISO_8859_1);
-        int close = line.lastIndexOf(')');
-        String name = line.substring(line.indexOf('(') + 1, close);
-        String[] rest = line.substring(close + 2).split(" ", 22);
-        return Optional.of(
-            new ProcStatEntry(
-                pid, name, rest[0].charAt(0), Long.parseLong(rest[1]), Long.parseLong(rest[19])));
-      } catch (IOException | RuntimeException e) {
-        return Optional.empty(); // The process has exited, or this user may not inspect it.
-      }
-    }
+  /** Returns whether the names and command lines are equal, as after a fork without an exec. */
+  private static boolean isForkOf(ProcessStat child, ProcessStat parent) {
+    return child.name().equals(parent.name())
+        && Arrays.equals(commandLine(child.pid()), commandLine(parent.pid()));
+  }
 
-    boolean isAlive() {
-      return state != 'Z' && state != 'X';
-    }
-
-    /**
-     * Returns whether both processes have the same name and command line, as after a fork without
-     * an exec.
-     */
-    boolean isForkOf(ProcStatEntry other) {
-      return name.equals(other.name) && Arrays.equals(commandLine(pid), commandLine(other.pid));
-    }
-
-    private static byte[] commandLine(long pid) {
-      try {
-        return Files.readAllBytes(procFilePath(pid, "cmdline"));
-      } catch (IOException e) {
-        return new byte[0];
-      }
-    }
-
-    private static Path procFilePath(long pid, String fileName) {
-      return PROC.resolve(Long.toString(pid)).resolve(fileName);
+  private static byte[] commandLine(long pid) {
+    try {
+      return Files.readAllBytes(PROC.resolve(pid + "/cmdline"));
+    } catch (IOException e) {
+      return new byte[0];
     }
   }
 }
