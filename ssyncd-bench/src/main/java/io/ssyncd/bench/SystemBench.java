@@ -2,7 +2,6 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.log.Durability;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.UnpackedDistribution;
@@ -13,7 +12,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
@@ -26,10 +24,6 @@ public final class SystemBench {
   static final String FARM = "bench";
 
   private static final boolean TLS = Boolean.getBoolean("ssyncd.bench.tls");
-
-  private static final Durability DURABILITY =
-      Durability.valueOf(
-          System.getProperty("ssyncd.bench.durability", "fsync").toUpperCase(Locale.ROOT));
 
   private static final ObjectMapper JSON = new ObjectMapper();
 
@@ -63,7 +57,6 @@ public final class SystemBench {
     out.put("kernel", System.getProperty("os.version"));
     out.put("daemonJavaOptions", System.getenv().getOrDefault("SSYNCD_JAVA_OPTS", ""));
     out.put("tls", TLS);
-    out.put("durability", DURABILITY.name().toLowerCase(Locale.ROOT));
     for (String measurement : commaSeparatedBenchmarkNames.split(",", -1)) {
       System.err.println("bench: " + measurement);
       switch (measurement) {
@@ -205,8 +198,7 @@ public final class SystemBench {
    * production. The test kit's default is not to fsync.
    */
   static ClusterSpec baseClusterSpec(Path directory) {
-    ClusterSpec spec =
-        ClusterSpec.inDirectory(directory).addConfigLine("cluster.durability = " + DURABILITY);
+    ClusterSpec spec = ClusterSpec.inDirectory(directory);
     return TLS ? spec.enableTls() : spec;
   }
 

@@ -98,7 +98,6 @@ final class DaemonCdsTrainingRun {
           data-dir = "%2$s/%1$s/data"
           control { socket = "%2$s/%1$s/ssyncd.sock" }
           cluster {
-            durability = os
             tls { certificate = "%2$s/%1$s.crt", key = "%2$s/%1$s.key", ca = "%2$s/ca.crt" }
             members { a { address = "127.0.0.1:%3$d" }, b { address = "127.0.0.1:%4$d" } }
           }

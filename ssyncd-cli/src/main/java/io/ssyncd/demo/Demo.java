@@ -2,6 +2,7 @@ package io.ssyncd.demo;
 
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.pound.standin.Farm;
 import io.ssyncd.pound.standin.PoundCfgException;
 import io.ssyncd.pound.standin.PoundCfgWriter;
@@ -19,7 +20,6 @@ import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -65,7 +65,7 @@ public final class Demo {
       Stream<CompletableFuture<Void>> closing =
           nodes.stream().map(node -> CompletableFuture.runAsync(node::close));
       CompletableFuture.allOf(closing.toArray(CompletableFuture[]::new)).join();
-      deleteRecursively(directory);
+      OwnFiles.deleteRecursively(directory);
     }
   }
 
@@ -216,13 +216,5 @@ public final class Demo {
       }
     }
     return members;
-  }
-
-  static void deleteRecursively(Path directory) throws IOException {
-    try (Stream<Path> all = Files.walk(directory)) {
-      for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-        Files.delete(path);
-      }
-    }
   }
 }

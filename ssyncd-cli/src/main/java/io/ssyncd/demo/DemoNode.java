@@ -83,11 +83,7 @@ final class DemoNode implements AutoCloseable {
         logConfig,
         List.of(feed),
         new NodeConfig.Promotion(
-            List.of(feed.kind()),
-            List.of(),
-            Optional.empty(),
-            Duration.ofSeconds(10),
-            NodeConfig.Gate.PRIORITY),
+            List.of(), Optional.empty(), Duration.ofSeconds(10), NodeConfig.Gate.PRIORITY),
         new NodeConfig.Limits(1_000_000, 1_000),
         NodeConfig.DIGEST_EVERY,
         List.of());

@@ -4,6 +4,7 @@ import com.sun.net.httpserver.HttpServer;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.net.InetAddress;
@@ -223,7 +224,7 @@ public final class HaproxyDemo {
     backends.clear();
     try {
       if (Files.exists(directory)) {
-        Demo.deleteRecursively(directory);
+        OwnFiles.deleteRecursively(directory);
       }
     } catch (IOException e) {
       out.println("The demo could not remove " + directory + ": " + e);

@@ -156,11 +156,12 @@ public final class ManPageGenerator {
     page.appendSectionHeading("NAME").appendText("ssyncd.conf - configuration file of ssyncd");
     page.appendSectionHeading("DESCRIPTION");
     page.appendText("This page describes every key of the configuration file of ssyncd(8).");
-    ConfigurationPage.INTRODUCTION.forEach(text -> page.appendParagraph(text.replace("`", "")));
-    page.appendSectionHeading("EXAMPLE").appendText(ConfigurationPage.EXAMPLE_TITLE);
-    page.appendPreformattedBlock(ConfigurationPage.EXAMPLE.lines().toList());
+    ConfigurationReference.INTRODUCTION.forEach(
+        text -> page.appendParagraph(text.replace("`", "")));
+    page.appendSectionHeading("EXAMPLE").appendText(ConfigurationReference.EXAMPLE_TITLE);
+    page.appendPreformattedBlock(ConfigurationReference.EXAMPLE.lines().toList());
     page.appendSectionHeading("KEYS");
-    for (var section : ConfigurationPage.sections().entrySet()) {
+    for (var section : ConfigurationReference.sections().entrySet()) {
       if (!section.getKey().isEmpty()) {
         page.appendSubsectionHeading(section.getKey());
       }

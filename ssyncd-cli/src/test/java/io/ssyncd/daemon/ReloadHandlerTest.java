@@ -64,7 +64,7 @@ public class ReloadHandlerTest {
 
   @Test
   void appliesReloadableKeysAndListsKeysThatNeedRestart() throws Exception {
-    write("hooks.timeout = 7 s, promotion.deadline = 3 s, cluster.durability = fsync");
+    write("hooks.timeout = 7 s, promotion.deadline = 3 s, cluster.timers = standard");
     RecordedReloadReply response = reload();
     assertThat(response.exit).isEqualTo(ExitCode.OK);
     assertThat(response.list("taken")).containsExactly("hooks.timeout");

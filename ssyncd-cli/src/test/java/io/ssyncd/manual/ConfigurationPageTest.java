@@ -19,15 +19,15 @@ class ConfigurationPageTest {
 
   @Test
   void everyTuningKeyIsASetting() {
-    assertThat(ConfigurationPage.sections().get(ConfigurationPage.TUNING_TITLE))
-        .hasSameSizeAs(ConfigurationPage.TUNING_KEYS);
+    assertThat(ConfigurationReference.sections().get(ConfigurationReference.TUNING_TITLE))
+        .hasSameSizeAs(ConfigurationReference.TUNING_KEYS);
   }
 
   @Test
   void exampleInConfigurationReferenceIsValid() throws Exception {
     // The example's certificates do not exist on the build host.
     String withoutTls =
-        ConfigurationPage.EXAMPLE.replaceFirst("tls \\{[^}]*}", "tls.enabled = false");
+        ConfigurationReference.EXAMPLE.replaceFirst("tls \\{[^}]*}", "tls.enabled = false");
 
     Settings settings = SettingsFile.parse(withoutTls, "example");
 

@@ -96,20 +96,15 @@ public record NodeConfig(
 
   /**
    * Creates a configuration with default limits and timeouts, and without a VIP. A new leader first
-   * writes the replicated records to its proxy and kernel, in the order of {@code feeds}. It then
-   * starts to replicate local changes.
+   * writes the replicated records to its proxy and kernel. It then starts to replicate local
+   * changes.
    */
   public NodeConfig(Path dataDirectory, LogConfig log, List<Feed> feeds) {
     this(
         dataDirectory,
         log,
         feeds,
-        new Promotion(
-            feeds.stream().map(Feed::kind).distinct().toList(),
-            List.of(),
-            Optional.empty(),
-            Promotion.DEADLINE,
-            Gate.PRIORITY),
+        new Promotion(List.of(), Optional.empty(), Promotion.DEADLINE, Gate.PRIORITY),
         Limits.of(Map.of()),
         DIGEST_EVERY,
         List.of());
@@ -236,7 +231,6 @@ public record NodeConfig(
    * The settings for promotion, in which a new leader writes the replicated records to its proxy
    * and kernel.
    *
-   * @param write the record kinds to write, in order
    * @param vip the VIPs. The leader replicates local changes only while this host holds one of
    *     them, or always if the list is empty.
    * @param trackFile the file that keepalived watches through track_file
@@ -249,7 +243,6 @@ public record NodeConfig(
    * @param checksKeepalived whether to signal keepalived for a dump of its configuration
    */
   public record Promotion(
-      List<Kind> write,
       List<InetAddress> vip,
       Optional<Path> trackFile,
       Duration deadline,
@@ -264,7 +257,6 @@ public record NodeConfig(
     public static final Duration DEADLINE = Duration.ofSeconds(10);
 
     public Promotion {
-      write = List.copyOf(write);
       vip = List.copyOf(vip);
     }
 
@@ -295,13 +287,8 @@ public record NodeConfig(
      * @hidden
      */
     public Promotion(
-        List<Kind> write,
-        List<InetAddress> vip,
-        Optional<Path> trackFile,
-        Duration deadline,
-        Gate gate) {
+        List<InetAddress> vip, Optional<Path> trackFile, Duration deadline, Gate gate) {
       this(
-          write,
           vip,
           trackFile,
           deadline,

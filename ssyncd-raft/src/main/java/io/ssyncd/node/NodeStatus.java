@@ -204,8 +204,6 @@ public record NodeStatus(
    * @param events the number of changes observed in the local proxy or kernel
    * @param malformed the number of frames or rows from the local proxy or kernel that could not be
    *     parsed
-   * @param notAdopted the number of local records that predate this member's leadership and are not
-   *     replicated until their clients return; see {@link SessionSource#notAdopted}
    * @param figures additional metrics that the {@link Endpoint} reports
    * @param sink the status of the writes to the local proxy or kernel
    */
@@ -216,7 +214,6 @@ public record NodeStatus(
       boolean connected,
       long events,
       long malformed,
-      long notAdopted,
       List<Figure> figures,
       SinkStatus sink) {
     /**
@@ -238,7 +235,6 @@ public record NodeStatus(
           /* started= */ false,
           /* ingesting= */ false,
           /* connected= */ false,
-          0,
           0,
           0,
           List.of(),

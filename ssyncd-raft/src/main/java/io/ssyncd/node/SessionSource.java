@@ -100,18 +100,6 @@ public interface SessionSource {
   }
 
   /**
-   * Returns the number of local records that were not adopted: they already existed when this
-   * member became leader, and were left out of the replicated state. With a setting such as {@code
-   * http.adopt = never}, a new leader replicates an existing record only when its client sends
-   * another request. Returns 0 while the source is stopped. Never blocks.
-   *
-   * @hidden
-   */
-  default long notAdopted() {
-    return 0;
-  }
-
-  /**
    * Returns the number of record changes that clients have caused since the daemon started, or 0 if
    * the source does not count them. Where possible, the count excludes events that ssyncd causes by
    * writing or listing sessions. Never blocks.

@@ -465,21 +465,9 @@ public final class SyncNode implements AutoCloseable {
    * this member has applied every log entry that was committed before the call.
    *
    * @param to receives the bytes of a {@link SavedTable}; flushed, but not closed
-   * @return the header of the snapshot
-   * @throws LogUnavailableException if there is no quorum; nothing was written
-   * @throws java.io.IOException if writing to {@code to} fails
-   * @hidden
-   */
-  public SavedTable save(OutputStream to)
-      throws IOException, LogUnavailableException, InterruptedException {
-    return started().commands().backups().save(to, key -> false).orElseThrow();
-  }
-
-  /**
-   * Saves a snapshot of the replicated state unless it contains a key that must not be disclosed.
-   *
    * @param withheld tests whether a key must not be disclosed
    * @return the header of the snapshot, or empty if such a key exists and nothing was written
+   * @throws LogUnavailableException if there is no quorum; nothing was written
    * @hidden
    */
   public Optional<SavedTable> save(OutputStream to, Predicate<SessionKey> withheld)
@@ -503,22 +491,16 @@ public final class SyncNode implements AutoCloseable {
   /**
    * Replaces the records on all members with those in a saved snapshot, keeping records that
    * changed after the save. The replacement is atomic. Blocks until the whole stream is committed;
-   * only one restore runs at a time. {@linkplain Kind#isOverride Overrides} stay as they are.
+   *
+   * <p>/** Atomically replaces the records on all members with those in a saved snapshot, keeping
+   * records that changed after the save. Blocks until that is committed; only one restore runs at a
+   * time.
    *
    * @param otherCluster whether to accept a snapshot from a cluster with a different name
+   * @param includedOverrides the override kinds to restore; the others stay as they are
    * @throws io.ssyncd.table.state.UnusableSnapshotException if the snapshot is damaged
    * @throws RestoreRefusedException if the snapshot is intact but does not fit this cluster
    * @throws LogUnavailableException if the outcome is unknown; repeat the restore
-   * @hidden
-   */
-  public RestoreReport restore(InputStream from, boolean otherCluster)
-      throws IOException, RestoreRefusedException, LogUnavailableException, InterruptedException {
-    return restore(from, otherCluster, Set.of());
-  }
-
-  /**
-   * Like {@link #restore(InputStream, boolean)}, but also restores the given override kinds.
-   *
    * @hidden
    */
   public RestoreReport restore(InputStream from, boolean otherCluster, Set<Kind> includedOverrides)

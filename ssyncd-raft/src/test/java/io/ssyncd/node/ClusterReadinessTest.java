@@ -272,16 +272,6 @@ class ClusterReadinessTest {
   }
 
   @Test
-  void disablingWritesToPoundCausesNoReadinessWarning() throws Exception {
-    cluster.order = List.of(Kind.RECENT);
-    start();
-
-    awaitReadinessOnAllMembers(
-        "b", FARM, reported -> reported.deliberate() && reported.impact() == Impact.STATE_LOST);
-    awaitHealthy();
-  }
-
-  @Test
   void neverStartedProxyDoesNotBlockHandover() throws Exception {
     cluster.usesTrackFile = false;
     ScriptedEndpoint absent = cluster.hosts.get("b").prepare(F1);

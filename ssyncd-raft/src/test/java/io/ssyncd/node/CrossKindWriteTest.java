@@ -49,14 +49,6 @@ class CrossKindWriteTest extends PromotionFixture {
   }
 
   @Test
-  void sessionsAreNotMirroredToXtRecentIfItsWritesAreDisabled() throws Exception {
-    cluster.order = List.of(Kind.HTTP);
-    cluster.startAll();
-    mirrorFarmIntoRecentTables("b");
-    assertThat(cluster.farmEndpoint("b").elsewhere.test(FARM)).isFalse();
-  }
-
-  @Test
   void operatorCanFillXtRecentTableFromPoundSessions() throws Exception {
     cluster.startAll();
     cluster.electAndAwaitIngest("a");

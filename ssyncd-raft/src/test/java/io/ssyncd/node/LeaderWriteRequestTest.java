@@ -27,7 +27,6 @@ class LeaderWriteRequestTest {
   void startCluster() throws Exception {
     cluster = new TestCluster(time, directory, "a", "b", "c");
     cluster.feeds = List.of(HAPROXY);
-    cluster.order = List.of(Kind.HAPROXY);
     cluster.startAll();
     haproxy = cluster.endpoint("a", HAPROXY);
     haproxy.readiness = Readiness.READY;

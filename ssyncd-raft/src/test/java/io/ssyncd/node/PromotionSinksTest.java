@@ -104,27 +104,18 @@ class PromotionSinksTest extends PromotionFixture {
   }
 
   @Test
-  void newLeaderRestoresRecordKindsInConfiguredOrder() throws Exception {
-    cluster.feeds = List.of(F1, Feed.RECENT);
-    cluster.order = List.of(Kind.RECENT, Kind.HTTP);
+  void newLeaderRestoresPoundBeforeTheKernel() throws Exception {
+    cluster.feeds = List.of(Feed.RECENT, F1);
     CompletableFuture<Void> gate = new CompletableFuture<>();
-    cluster.hosts.get("a").prepare(Feed.RECENT).gate = gate;
+    cluster.hosts.get("a").prepare(F1).gate = gate;
     cluster.startAll();
     cluster.log.elect("a");
-    time.awaitThat(() -> cluster.endpoint("a", Feed.RECENT).count("write") == 1);
-    assertThat(cluster.farmEndpoint("a").events).isEmpty();
+    time.awaitThat(() -> cluster.farmEndpoint("a").count("write") == 1);
+    assertThat(cluster.endpoint("a", Feed.RECENT).events).isEmpty();
     gate.complete(null);
     cluster.awaitState("a", NodeState.INGESTING);
-    assertThat(cluster.farmEndpoint("a").events).containsExactly("write", "wrote", "start");
-  }
-
-  @Test
-  void disablingXtRecentRestoreDoesNotDisableItsReplication() throws Exception {
-    cluster.feeds = List.of(F1, Feed.RECENT);
-    cluster.order = List.of(Kind.HTTP);
-    cluster.startAll();
-    cluster.electAndAwaitIngest("a");
-    assertThat(cluster.endpoint("a", Feed.RECENT).events).containsExactly("start");
+    assertThat(cluster.endpoint("a", Feed.RECENT).events)
+        .containsExactly("write", "wrote", "start");
   }
 
   @Test

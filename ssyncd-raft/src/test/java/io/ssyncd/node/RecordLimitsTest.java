@@ -13,6 +13,7 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -73,13 +74,15 @@ class RecordLimitsTest {
     startWithSessions(60);
     SyncNode follower = cluster.node("b");
     ByteArrayOutputStream backup = new ByteArrayOutputStream();
-    follower.save(backup);
+    follower.save(backup, key -> false);
 
     assertThatExceptionOfType(RestoreRefusedException.class)
         .isThrownBy(
             () ->
                 follower.restore(
-                    new ByteArrayInputStream(backup.toByteArray()), /* otherCluster= */ false))
+                    new ByteArrayInputStream(backup.toByteArray()),
+                    /* otherCluster= */ false,
+                    Set.of()))
         .withMessageContaining("exceed the limit");
     time.awaitThat(() -> leaderQueue("record bytes").depth() == CAPACITY_BYTES * 60 / CAPACITY);
     cluster.awaitSessionCountOnAll(60);

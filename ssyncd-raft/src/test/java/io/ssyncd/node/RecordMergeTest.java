@@ -414,7 +414,6 @@ class RecordMergeTest {
       Kind kind, boolean usedAfterThePurge) throws Exception {
     Feed feed = kind == Kind.HTTP ? F1 : new Feed(kind, Feed.ALL_TABLES);
     cluster.feeds = List.of(feed);
-    cluster.order = List.of(kind);
     cluster.hosts.values().forEach(host -> host.prepare(feed).supportsStandby = true);
     OpaqueKey client = new OpaqueKey(new Scope(Kind.HAPROXY, "shop"), Bytes.utf8("k"));
     LongFunction<SessionRecord> usedAt =

@@ -7,7 +7,6 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
-import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -311,16 +310,10 @@ public final class ScriptedEndpoint implements Endpoint, SessionSource, NonBlock
   private void offerNewerRecords(Intake to) {
     for (SessionRecord session : localRecords.values()) {
       SessionRecord known = to.table().get(session.key());
-      if (known == null || lastUsedMs(known) < lastUsedMs(session)) {
+      if (known == null || known.usedMs() < session.usedMs()) {
         to.offer(new Mutation.Put(session));
       }
     }
-  }
-
-  private static long lastUsedMs(SessionRecord session) {
-    return session instanceof HttpSession http
-        ? http.lastAccessMs()
-        : ((RecentEntry) session).lastSeenMs();
   }
 
   @Override

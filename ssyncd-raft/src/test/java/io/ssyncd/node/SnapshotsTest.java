@@ -23,6 +23,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Random;
+import java.util.Set;
 import java.util.UUID;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -32,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests saving and restoring snapshots on a running cluster. */
 class SnapshotsTest {
+  private static final Random REQUEST_IDS = new Random(1);
   @RegisterExtension final VirtualTime time = new VirtualTime();
   @TempDir Path directory;
   TestCluster cluster;
@@ -53,13 +56,13 @@ class SnapshotsTest {
 
   private byte[] save(String node) throws Exception {
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    SavedTable saved = cluster.node(node).save(bytes);
+    SavedTable saved = cluster.node(node).save(bytes, key -> false).orElseThrow();
     assertThat(saved.cluster()).isEqualTo("loopback");
     return bytes.toByteArray();
   }
 
   private RestoreReport restore(String node, byte[] file) throws Exception {
-    return cluster.node(node).restore(new ByteArrayInputStream(file), false);
+    return cluster.node(node).restore(new ByteArrayInputStream(file), false, Set.of());
   }
 
   private void awaitEqualDigests() {
@@ -112,7 +115,7 @@ class SnapshotsTest {
     long nowMs = time.runtime().currentTimeMillis();
     UUID request =
         new ClearOrPurgeWatermark(ClearOrPurgeTarget.of(Kind.HTTP, farm), nowMs + 86_400_000)
-            .encodeAsNewRequestId();
+            .encodeAsNewRequestId(REQUEST_IDS);
     byte[] clear = EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP));
     SessionTable ahead = new SessionTable();
     ahead.apply(1, EntryCodec.withForm(clear, EntryCodec.CLEAR_OR_PURGE_TIMES));
@@ -216,7 +219,7 @@ class SnapshotsTest {
     cluster.log.isolate("b");
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
     assertThatExceptionOfType(LogUnavailableException.class)
-        .isThrownBy(() -> cluster.node("b").save(bytes));
+        .isThrownBy(() -> cluster.node("b").save(bytes, key -> false));
     assertThat(bytes.size()).isZero();
   }
 }

@@ -240,22 +240,6 @@ class StandbySyncTest {
   }
 
   @Test
-  void standbySyncPausesAndWarnsWhenLocalPoundReceivesTraffic() throws Exception {
-    startWithLeaderA();
-    cluster.farmEndpoint("a").putRecord(session("k", 1));
-    awaitLocalRecordCount("b", F1, 1);
-    cluster.farmEndpoint("b").putRecord(session("astray", 2));
-    time.awaitThat(() -> cluster.hasWarning("b", "not-kept-current"));
-    long writes = cluster.farmEndpoint("b").count("write");
-    cluster.farmEndpoint("a").putRecord(session("l", 3));
-    awaitLocalRecordCount("c", F1, 2);
-    time.awaitThat(() -> standbySyncStatus("b", F1).lagEntries() > 0);
-    assertThat(standbySyncStatus("b", F1).paused()).contains("traffic");
-    assertThat(cluster.farmEndpoint("b").count("write")).isEqualTo(writes);
-    assertThat(cluster.hasWarning("c", "not-kept-current")).isFalse();
-  }
-
-  @Test
   void abortsStandbySyncWhenStandbyPoundReceivesTraffic() throws Exception {
     cluster.startAll();
     CompletableFuture<Void> gate = new CompletableFuture<>();
@@ -270,26 +254,6 @@ class StandbySyncTest {
     time.awaitThat(() -> cluster.farmEndpoint("b").count("fenced") == 1);
     WriteOrder order = cluster.farmEndpoint("b").orders.get(0);
     assertThat(order.fence().why()).as("the reason").contains("traffic").doesNotContain("leader");
-  }
-
-  @Test
-  void formerLeaderPausesWritesToItsPound() throws Exception {
-    startWithLeaderA();
-    cluster.farmEndpoint("a").putRecord(session("k", 1));
-    recentEndpoint("a").putRecord(entry("T", 1, 5));
-    awaitLocalRecordCount("b", F1, 1);
-    long writes = cluster.farmEndpoint("a").count("write");
-    cluster.electAndAwaitIngest("b");
-    cluster.farmEndpoint("b").putRecord(session("l", 2));
-    recentEndpoint("b").putRecord(entry("T", 2, 6));
-    // Standby sync resumes at once for xt_recent tables, but stays paused for the former leader's
-    // Pound.
-    awaitLocalRecordCount("a", Feed.RECENT, 2);
-    time.awaitThat(() -> standbySyncStatus("a", F1).paused() != null);
-    assertThat(standbySyncStatus("a", F1).paused()).contains("was the leader");
-    assertThat(cluster.farmEndpoint("a").count("write")).isEqualTo(writes);
-    awaitLocalRecordCount("c", F1, 2);
-    assertThat(cluster.hasWarning("a", "not-kept-current")).isTrue();
   }
 
   @Test
@@ -320,22 +284,6 @@ class StandbySyncTest {
     cluster.electAndAwaitIngest("b");
     assertThat(cluster.farmEndpoint("b").events)
         .containsSubsequence("write", "interrupted", "write", "wrote");
-  }
-
-  @Test
-  void pausesPoundSyncWhileStandbyHoldsVip() throws Exception {
-    InetAddress address = InetAddress.getByName("192.0.2.1");
-    cluster.vip = List.of(address);
-    cluster.addresses.get("a").add(address);
-    startWithLeaderA();
-    cluster.farmEndpoint("a").putRecord(session("k", 1));
-    awaitLocalRecordCount("b", F1, 1);
-    cluster.log.refuseTransfers(true);
-    cluster.addresses.get("a").clear();
-    cluster.addresses.get("b").add(address);
-    time.awaitThat(() -> cluster.hasWarning("b", "not-kept-current"));
-    assertThat(standbySyncStatus("b", F1).paused()).contains("VIP");
-    assertThat(standbySyncStatus("b", Feed.RECENT).paused()).as("a kernel's table").isNull();
   }
 
   @Test

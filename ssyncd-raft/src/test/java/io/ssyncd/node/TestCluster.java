@@ -90,7 +90,6 @@ public final class TestCluster implements AutoCloseable {
   private final NodeTuning baseTuning;
   private final Path directory;
   public List<Feed> feeds = List.of(F1);
-  public List<Kind> order = List.of(Kind.HTTP, Kind.RECENT);
 
   /** Creates the additional replicated services of a node, given the member name. */
   public Function<String, List<ClusterService>> services = name -> List.of();
@@ -191,7 +190,6 @@ public final class TestCluster implements AutoCloseable {
         log.config(name),
         feeds,
         new NodeConfig.Promotion(
-            order,
             vip,
             usesTrackFile ? Optional.of(trackFile(name)) : Optional.empty(),
             deadline,

@@ -7,7 +7,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.entry.Entry.Operation;
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.Kind;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -53,20 +52,11 @@ class UnwrittenRecordsTest extends PromotionFixture {
   }
 
   @Test
-  void newLeaderWarnsIfRestoringPoundSessionsIsDisabled() throws Exception {
-    cluster.order = List.of(Kind.RECENT);
-    leadWithSession();
-    cluster.electAndAwaitIngest("b");
-    assertThat(trackValueReason("b")).contains("1 record of http f1", "promotion.write");
-    assertThat(cluster.hasWarning("b", "not-written")).isTrue();
-  }
-
-  @Test
   void doesNotWarnIfSessionsAreWrittenToXtRecentInsteadOfPound() throws Exception {
     cluster.feeds = List.of(F1, Feed.RECENT);
-    cluster.order = List.of(Kind.RECENT);
     leadWithSession();
-    assertThat(cluster.hasWarning("b", "not-written")).isTrue();
+    time.await(cluster.node("a").execute(new Operation.StopFeed(F1)));
+    time.awaitThat(() -> cluster.hasWarning("b", "not-written"));
     cluster.endpoint("b", Feed.RECENT).takesIn = Set.of(session("k", 1).key().scope());
     assertThat(cluster.hasWarning("b", "not-written")).isFalse();
   }

@@ -25,11 +25,13 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.List;
+import java.util.Random;
 import java.util.UUID;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class StalenessTest {
+  private static final Random REQUEST_IDS = new Random(1);
   private static final List<SessionRecord> ONE_OF_EACH_KIND =
       List.of(
           new HttpSession(new HttpKey("t", 0, 0, Bytes.utf8("k")), 1, Bytes.utf8("10.0.0.1"), 1),
@@ -154,7 +156,7 @@ class StalenessTest {
       SessionKey key = record.key();
       UUID timed =
           new ClearOrPurgeWatermark(ClearOrPurgeTarget.of(key.kind(), key.scope()), nowMs)
-              .encodeAsNewRequestId();
+              .encodeAsNewRequestId(REQUEST_IDS);
       switch (event) {
         case "created", "used" -> use = Use.at(nowMs);
         case "undated" -> use = Use.UNDATED;

@@ -51,7 +51,6 @@ public final class MergingCluster implements AutoCloseable {
     Kind kind = feed.kind();
     nodes = new TestCluster(directory, MEMBERS.toArray(String[]::new));
     nodes.feeds = List.of(feed);
-    nodes.order = List.of(kind);
     nodes.vip = List.of(VIP);
     nodes.endpoints = name -> List.of(factory(kind, name, open));
     if (standbySync) {

@@ -15,8 +15,7 @@ import java.util.Set;
 /**
  * Builder for a test cluster. By default it has the members lb1, lb2 and lb3 on loopback, and no
  * farms, kernel tables, metrics or TLS. The election timeout is one second, twice the production
- * default, to tolerate busy build machines. It uses {@code durability = os}, which survives killed
- * processes and needs no fsync.
+ * default, to tolerate busy build machines.
  */
 public final class ClusterSpec {
   final Path directory;

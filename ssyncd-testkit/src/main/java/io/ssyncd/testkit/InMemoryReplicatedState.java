@@ -9,6 +9,7 @@ import io.ssyncd.table.state.ClearOrPurgeWatermark;
 import io.ssyncd.table.state.SessionTable;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Random;
 import java.util.UUID;
 
 /**
@@ -17,6 +18,7 @@ import java.util.UUID;
  * log, and records the offered mutations. Thread-safe.
  */
 public final class InMemoryReplicatedState implements Intake {
+  private static final Random REQUEST_IDS = new Random(1);
   private static final String MEMBER = "test";
 
   private final SessionTable table = new SessionTable();
@@ -57,7 +59,7 @@ public final class InMemoryReplicatedState implements Intake {
     UUID request =
         new ClearOrPurgeWatermark(
                 ClearOrPurgeWatermark.ClearOrPurgeTarget.of(scope.kind(), scope), atMs)
-            .encodeAsNewRequestId();
+            .encodeAsNewRequestId(REQUEST_IDS);
     table.apply(
         table.appliedIndex() + 1,
         EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP)));

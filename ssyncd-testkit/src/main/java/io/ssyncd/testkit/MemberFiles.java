@@ -87,7 +87,6 @@ record MemberFiles(Path directory) {
             name = test
             election-timeout = %d ms
             heartbeat = %d ms
-            durability = os
             %s
             members {
         %s    }

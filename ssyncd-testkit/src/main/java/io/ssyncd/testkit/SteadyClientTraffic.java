@@ -2,13 +2,13 @@ package io.ssyncd.testkit;
 
 import java.util.HashMap;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 
 /**
  * Simulates a steady stream of new clients at every member's Pound, so that each Pound creates
- * sticky sessions for one farm. Sessions created on followers are replicated too, unless {@code
- * http.adopt = never} is set. Not thread-safe.
+ * sticky sessions for one farm. Sessions created on followers are replicated too. Not thread-safe.
  */
 public final class SteadyClientTraffic {
   private static final int LONGER_THAN_ANY_TEST_SECONDS = 3600;
@@ -35,7 +35,12 @@ public final class SteadyClientTraffic {
    * #currentSessionKeyPrefix} returns.
    */
   public void start() {
-    for (TestClusterMember member : cluster.members()) {
+    startAt(cluster.members());
+  }
+
+  /** Like {@link #start}, for some members. Traffic that is running gets a new prefix. */
+  public void startAt(List<TestClusterMember> members) {
+    for (TestClusterMember member : members) {
       if (member.pound(farm).isAlive()) {
         membersWithTraffic.add(member.name());
         rounds.merge(member.name(), 1, Integer::sum);

@@ -32,10 +32,6 @@ public abstract class LoadedClusterFixture {
     cluster =
         ClusterSpec.inDirectory(dir)
             .useProductionElectionTimeout()
-            .addConfigLine("cluster.durability = fsync")
-            // Every Pound receives traffic. A new leader must not adopt local sessions, so that an
-            // acknowledged session identifies the leader.
-            .addConfigLine("http.adopt = never")
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", "")
             .addFarm("f1", Farms.LONG_TTL)
             .build();
@@ -50,10 +46,11 @@ public abstract class LoadedClusterFixture {
   }
 
   /**
-   * Waits until one of the followers has become leader, and returns the time in nanoseconds at
-   * which its first session was acknowledged.
+   * Call after the leader has failed. Returns the time in nanoseconds at which the first session
+   * that was created after this call is acknowledged, which only a successor can do.
    */
   public long awaitFirstAcknowledgedNanos(List<TestClusterMember> followers) {
+    clients.startAt(followers);
     return cluster.await(
         "a client of the next leader acknowledged",
         () ->

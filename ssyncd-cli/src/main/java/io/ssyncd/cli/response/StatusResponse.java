@@ -187,8 +187,6 @@ public record StatusResponse(
    *
    * @param started whether replication is enabled
    * @param ingesting whether this member replicates its local changes now
-   * @param notAdopted how many local records this member found when it became the leader, but did
-   *     not add to the replicated state
    * @param figures the record kind's own metrics
    */
   public record IngestStatusView(
@@ -199,7 +197,6 @@ public record StatusResponse(
       boolean connected,
       long events,
       long malformed,
-      long notAdopted,
       Map<String, Double> figures)
       implements FarmOrTable {
 
@@ -214,7 +211,6 @@ public record StatusResponse(
           status.connected(),
           status.events(),
           status.malformed(),
-          status.notAdopted(),
           figures);
     }
 
@@ -268,18 +264,9 @@ public record StatusResponse(
     }
   }
 
-  /**
-   * The standby sync of one farm, or of all tables or maps of a kind.
-   *
-   * @param paused why the sync is paused
-   */
+  /** The standby sync of one farm, or of all tables or maps of a kind. */
   public record StandbySyncStatus(
-      String kind,
-      String scope,
-      long lagEntries,
-      long writes,
-      long records,
-      Optional<String> paused)
+      String kind, String scope, long lagEntries, long writes, long records)
       implements FarmOrTable {
 
     static StandbySyncStatus of(FollowedSinks.Sink sink) {
@@ -288,8 +275,7 @@ public record StatusResponse(
           sink.feed().name(),
           sink.lagEntries(),
           sink.writes(),
-          sink.records(),
-          Optional.ofNullable(sink.paused()));
+          sink.records());
     }
   }
 }

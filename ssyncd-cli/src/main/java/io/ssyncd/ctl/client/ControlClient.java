@@ -6,6 +6,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.JsonText;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.io.ErrorText;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -116,13 +117,13 @@ public final class ControlClient {
         throw new ControlException(
             ExitCode.ABSENT,
             "broken-off",
-            "The connection to ssyncd on " + socket + " failed: " + IoErrorText.describe(e) + ".");
+            "The connection to ssyncd on " + socket + " failed: " + ErrorText.reason(e) + ".");
       }
     } catch (IOException e) {
       throw new ControlException(
           ExitCode.INTERNAL,
           "no-socket",
-          "Cannot create a Unix socket: " + IoErrorText.describe(e) + ".");
+          "Cannot create a Unix socket: " + ErrorText.reason(e) + ".");
     }
   }
 

@@ -7,13 +7,13 @@ import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
-import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.internal.SettingsException;
 import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.file.OwnFiles;
+import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.AccessDeniedException;
@@ -82,7 +82,7 @@ final class NewClusterRestore {
           denied ? ExitCode.NO_PERMISSION : ExitCode.CANNOT_CREATE,
           denied ? "no-permission" : "cannot-create",
           "Cannot prepare %s: %s. No data was deleted. Fix the cause, and repeat the command."
-              .formatted(directory, denied ? "permission denied" : IoErrorText.describe(e)));
+              .formatted(directory, denied ? "permission denied" : ErrorText.reason(e)));
     }
     if (context.isJsonOutput()) {
       ObjectNode result = ResponseJson.write(SnapshotHeader.of(backup.header()));

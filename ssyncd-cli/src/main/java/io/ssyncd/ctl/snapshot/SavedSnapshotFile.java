@@ -4,10 +4,10 @@ import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.SnapshotResponses.SnapshotHeader;
 import io.ssyncd.ctl.args.RecordKindLabels;
 import io.ssyncd.ctl.client.ControlException;
-import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.files.cluster.FileSetClusterService;
+import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.state.SavedTable;
@@ -53,9 +53,7 @@ record SavedSnapshotFile(SavedTable header, List<String> services) {
           ExitCode.NO_PERMISSION, "no-permission", "Cannot read " + file + ": permission denied.");
     } catch (IOException e) {
       throw new ControlException(
-          ExitCode.NO_INPUT,
-          "no-input",
-          "Cannot read " + file + ": " + IoErrorText.describe(e) + ".");
+          ExitCode.NO_INPUT, "no-input", "Cannot read " + file + ": " + ErrorText.reason(e) + ".");
     }
   }
 

@@ -7,10 +7,10 @@ import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.channels.Channels;
@@ -141,7 +141,7 @@ final class SnapshotSaveCommand extends BaseCommand {
           "Cannot create " + file + ": permission denied.");
     }
     String reason =
-        e instanceof NoSuchFileException ? "the directory does not exist" : IoErrorText.describe(e);
+        e instanceof NoSuchFileException ? "the directory does not exist" : ErrorText.reason(e);
     return new ControlException(
         ExitCode.CANNOT_CREATE, "cannot-create", "Cannot create " + file + ": " + reason + ".");
   }

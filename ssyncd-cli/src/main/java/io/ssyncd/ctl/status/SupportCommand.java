@@ -12,12 +12,12 @@ import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
-import io.ssyncd.ctl.client.IoErrorText;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.internal.SettingsException;
 import io.ssyncd.daemon.settings.internal.SettingsFile;
+import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.IOException;
 import java.io.InputStream;
@@ -142,7 +142,7 @@ public final class SupportCommand extends BaseCommand {
       throw new ControlException(
           ExitCode.CANNOT_CREATE,
           "cannot-create",
-          "Cannot create " + target + ": " + IoErrorText.describe(e) + "." + cleanupNote);
+          "Cannot create " + target + ": " + ErrorText.reason(e) + "." + cleanupNote);
     }
     return context.printResponse(
         new DaemonResponse(ExitCode.OK, ResponseJson.write(result)),

@@ -85,7 +85,6 @@ public final class FarmAndTableStatusText {
       grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
     }
     out.append('\n').append(grid);
-    appendUnreplicatedSessionsNotice();
   }
 
   private static TextGrid buildSummaryTable(List<StatusRow> rows) {
@@ -209,20 +208,6 @@ public final class FarmAndTableStatusText {
       total += count;
     }
     return total;
-  }
-
-  private void appendUnreplicatedSessionsNotice() {
-    for (IngestStatusView source : status.sources()) {
-      if (source.notAdopted() > 0) {
-        out.append(
-            WordWrapper.paragraph(
-                ReplicationRates.formatRowLabel(source)
-                    + ": "
-                    + source.notAdopted()
-                    + " sessions that were on this host before it became leader are not replicated"
-                    + " until their clients send another request."));
-      }
-    }
   }
 
   /**

@@ -76,7 +76,9 @@ public final class StatusText {
       }
     }
     text.out.append(FarmAndTableStatusText.format(status, now, maxRows, verbosity));
-    text.appendStandbySyncStatus(verbose);
+    if (verbose) {
+      text.appendStandbySyncLag();
+    }
     text.appendExpectedFailoverImpacts();
     text.out.append(WarningsText.format(status.warnings()));
     return text.out.toString();
@@ -321,28 +323,6 @@ public final class StatusText {
     out.append('\n').append(grid);
   }
 
-  /**
-   * Appends the status of standby sync, in which a follower continuously writes replicated records
-   * to its own Pound or kernel. By default, only the farms, tables and maps whose sync is paused
-   * get a line. In verbose mode, all of them are listed with their lag.
-   */
-  private void appendStandbySyncStatus(boolean verbose) {
-    for (StandbySyncStatus sink : status.extras().materialise().sinks()) {
-      boolean paused = sink.paused().isPresent();
-      String lag = sink.lagEntries() + " log entries behind";
-      String text =
-          "Standby sync of "
-              + FarmAndTableStatusText.formatFarmOrTableName(sink)
-              + " is "
-              + (paused
-                  ? "paused" + (verbose ? " and " + lag : "") + ": " + sink.paused().get()
-                  : lag + ".");
-      if (paused || verbose) {
-        out.append(WordWrapper.paragraph(text));
-      }
-    }
-  }
-
   private void appendExpectedFailoverImpacts() {
     List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
     costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.paragraph(cost)));
@@ -350,6 +330,17 @@ public final class StatusText {
       out.append("and ")
           .append(costs.size() - maxRows)
           .append(" more; see ssyncdctl status --all\n");
+    }
+  }
+
+  /** Appends how far each of a follower's proxies and kernel tables lags behind the log. */
+  private void appendStandbySyncLag() {
+    for (StandbySyncStatus sink : status.extras().materialise().sinks()) {
+      out.append(
+          WordWrapper.paragraph(
+              "Standby sync of %s is %d log entries behind."
+                  .formatted(
+                      FarmAndTableStatusText.formatFarmOrTableName(sink), sink.lagEntries())));
     }
   }
 }

@@ -1,7 +1,6 @@
 package io.ssyncd.daemon.directories;
 
-import java.io.IOException;
-import java.nio.file.DirectoryStream;
+import io.ssyncd.log.file.OwnFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.slf4j.Logger;
@@ -31,7 +30,7 @@ final class SqliteLibrary {
         System.setProperty(DIRECTORY, directory.toString());
         SQLiteJDBCLoader.initialize();
       } finally {
-        deleteWithFiles(directory);
+        OwnFiles.deleteRecursively(directory);
       }
     } catch (Exception | LinkageError e) {
       log.error(
@@ -43,14 +42,5 @@ final class SqliteLibrary {
     } finally {
       System.setProperty(DIRECTORY, parent);
     }
-  }
-
-  private static void deleteWithFiles(Path directory) throws IOException {
-    try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
-      for (Path file : files) {
-        Files.delete(file);
-      }
-    }
-    Files.delete(directory);
   }
 }

@@ -48,7 +48,6 @@ final class LegacyControlSocket implements AutoCloseable {
   private final Map<SocketChannel, Long> lastActivityNanos = new ConcurrentHashMap<>();
 
   private final RepeatedFailure acceptFailures = new RepeatedFailure();
-  private final AtomicLong malformed = new AtomicLong();
   private final AtomicLong refused = new AtomicLong();
   private final ScheduledExecutorService thread =
       Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("old-control"));
@@ -74,10 +73,6 @@ final class LegacyControlSocket implements AutoCloseable {
         thread.scheduleWithFixedDelay(
             this::runHousekeeping, 0, CHECK_INTERVAL.toMillis(), TimeUnit.MILLISECONDS);
     return this;
-  }
-
-  long malformedRequestCount() {
-    return malformed.get();
   }
 
   /**
@@ -212,7 +207,6 @@ final class LegacyControlSocket implements AutoCloseable {
 
   private Optional<LegacyControlRequest> rejectMalformedRequest(SocketChannel client)
       throws IOException {
-    malformed.incrementAndGet();
     send(client, MALFORMED);
     return Optional.empty();
   }

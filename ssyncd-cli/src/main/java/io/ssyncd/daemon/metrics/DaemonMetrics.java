@@ -93,11 +93,6 @@ public final class DaemonMetrics {
             "ssyncd_materialise_lag_entries",
             "Raft log entries that this follower has not yet written to its proxy or kernel.",
             toDataPoints(now, FollowedSinks.Sink::lagEntries))
-        .gauge(
-            "ssyncd_materialise_paused",
-            "1 while standby sync (a follower's writes to its proxy or kernel) is paused for this"
-                + " farm or record kind.",
-            toDataPoints(now, sink -> sink.paused() == null ? 0 : 1))
         .counter(
             "ssyncd_materialise_writes",
             "Writes of replicated records to the local proxy or kernel (standby sync) since this"

@@ -204,11 +204,6 @@ final class StatusMetricsCollector implements MultiCollector {
         "ssyncd_feed_malformed",
         "Messages from a proxy, or rows from the kernel, that could not be parsed.",
         status.feeds().stream().map(f -> new Point(f.malformed(), f.feed())));
-    builder.gauge(
-        "ssyncd_feed_not_adopted",
-        "Records that were already in the proxy or the kernel when this member became leader, and"
-            + " that an adopt setting (such as http.adopt) excludes from replication.",
-        status.feeds().stream().map(f -> new Point(f.notAdopted(), f.feed())));
   }
 
   private static void addQueueMetrics(NodeStatus status, MetricsBuilder builder) {

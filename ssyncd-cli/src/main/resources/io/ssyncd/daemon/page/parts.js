@@ -343,7 +343,6 @@ function sink(feed) {
   if (status.role === "leader") return feed.sink === "WRITING" ? "restoring records" : "not replicating changes yet";
   const kept = status.materialise.sinks.find(each => each.kind === feed.kind && each.scope === feed.scope);
   if (!kept) return "no standby sync; records are restored on promotion";
-  if (kept.paused !== null) return `standby sync is paused: ${kept.paused}`;
   if (kept.lagEntries === 0) return "standby sync is up to date";
   return feed.sink === "VERIFIED" ? `standby sync is ${many(kept.lagEntries, "log entry", "log entries")} behind`
     : feed.sink === "PARTIAL" ? ["b", { class: "bad" }, "some records were rejected"] : "standby sync has not completed yet";

@@ -89,7 +89,7 @@ class LayoutsTest {
 
   private static void source(ObjectNode source, String farm) {
     source.put("kind", "http").put("scope", farm).put("started", true);
-    source.put("ingesting", true).put("connected", true).put("events", 12).put("notAdopted", 0);
+    source.put("ingesting", true).put("connected", true).put("events", 12);
   }
 
   /** Returns a status document with the longest possible names and the largest possible numbers. */
@@ -114,7 +114,7 @@ class LayoutsTest {
       ((ObjectNode) sink.path("lastReport").get(0)).put("applied", Long.MAX_VALUE);
       ObjectNode source = ((ArrayNode) status.path("sources")).addObject();
       source(source, name);
-      source.put("events", Long.MAX_VALUE).put("connected", false).put("notAdopted", 1 << 30);
+      source.put("events", Long.MAX_VALUE).put("connected", false);
     }
     ((ObjectNode) status.path("sessions").path("recent")).put("T".repeat(200), Long.MAX_VALUE);
     for (ClusterWarning code : ClusterWarning.values()) {
@@ -140,8 +140,7 @@ class LayoutsTest {
         .addObject()
         .put("kind", "http")
         .put("scope", LONG)
-        .put("lagEntries", Long.MAX_VALUE)
-        .put("paused", "traffic ".repeat(20));
+        .put("lagEntries", Long.MAX_VALUE);
     return status;
   }
 

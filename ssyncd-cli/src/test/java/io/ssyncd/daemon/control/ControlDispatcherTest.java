@@ -56,11 +56,7 @@ public class ControlDispatcherTest {
             log,
             List.of(),
             new NodeConfig.Promotion(
-                List.of(),
-                List.of(),
-                Optional.empty(),
-                Duration.ofSeconds(10),
-                NodeConfig.Gate.PRIORITY),
+                List.of(), Optional.empty(), Duration.ofSeconds(10), NodeConfig.Gate.PRIORITY),
             new NodeConfig.Limits(1, 1),
             NodeConfig.DIGEST_EVERY,
             List.of());

@@ -273,7 +273,7 @@ class OverrideCommandsTest {
   void newClusterStartsWithAllOverridesOfTheFile() throws Exception {
     node.commitLocalOverrides();
     ByteArrayOutputStream file = new ByteArrayOutputStream();
-    var unused = node.save(file);
+    var unused = node.save(file, key -> false);
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
     StateBackup.convertToSnapshot(
         new SavedTableReader(new ByteArrayInputStream(file.toByteArray())), snapshot);

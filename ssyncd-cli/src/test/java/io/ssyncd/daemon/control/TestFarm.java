@@ -72,11 +72,7 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
             log,
             feeds,
             new NodeConfig.Promotion(
-                kinds.stream().map(EndpointFactory::kind).toList(),
-                List.of(),
-                Optional.empty(),
-                Duration.ofSeconds(10),
-                NodeConfig.Gate.PRIORITY),
+                List.of(), Optional.empty(), Duration.ofSeconds(10), NodeConfig.Gate.PRIORITY),
             new NodeConfig.Limits(100, 100),
             NodeConfig.DIGEST_EVERY,
             List.of());

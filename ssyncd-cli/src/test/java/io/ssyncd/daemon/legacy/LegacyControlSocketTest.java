@@ -222,7 +222,6 @@ class LegacyControlSocketTest {
       }
     }
     awaitResponsive(path);
-    assertThat(socket.malformedRequestCount()).isPositive();
   }
 
   @Test

@@ -52,8 +52,7 @@ class LegacyPeerMetricsCollectorTest {
             100,
             7,
             new TreeMap<>(Map.of("ipv6", 3L)),
-            new TreeMap<>(Map.of("too-slow", 1L)),
-            false);
+            new TreeMap<>(Map.of("too-slow", 1L)));
 
     List<MetricSnapshot> all =
         new LegacyPeerMetricsCollector(() -> Optional.of(report), () -> Optional.of(stats))

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.Test;
 class RecordKindSpecificMetricsTest {
   private static FeedStatus feed(Feed feed, Figure... endpointMetrics) {
     SinkStatus sink = new SinkStatus("IDLE", Instant.EPOCH, null, List.of(), null, 0, 0);
-    return new FeedStatus(feed, true, true, true, 0, 0, 0, List.of(endpointMetrics), sink);
+    return new FeedStatus(feed, true, true, true, 0, 0, List.of(endpointMetrics), sink);
   }
 
   @Test

@@ -141,7 +141,7 @@ class RecordWriteMetricsTest {
         List.of(),
         new AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0, null, null),
         new TreeMap<>(),
-        List.of(new FeedStatus(Feed.farm("shop"), true, false, true, 0, 0, 0, List.of(), sink)),
+        List.of(new FeedStatus(Feed.farm("shop"), true, false, true, 0, 0, List.of(), sink)),
         List.of(),
         List.of(),
         List.of(),

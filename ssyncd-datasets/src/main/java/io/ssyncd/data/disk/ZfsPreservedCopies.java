@@ -5,9 +5,8 @@ import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import io.ssyncd.data.GenerationName;
 import io.ssyncd.data.disk.ZfsDatasetInfo.SnapshotOrBookmark;
 import io.ssyncd.data.disk.ZfsMountTable.Mount;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
-import java.nio.file.DirectoryIteratorException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -164,7 +163,7 @@ final class ZfsPreservedCopies {
       return all;
     }
     if (files.isPresent()) {
-      deleteRecursively(pool.mounts.toPathAccessibleToThisProcess(files.get()));
+      OwnFiles.deleteRecursively(pool.mounts.toPathAccessibleToThisProcess(files.get()));
     }
     for (String snapshot : snapshots) {
       zfs.destroy(proof, "destroy", snapshot);
@@ -194,22 +193,5 @@ final class ZfsPreservedCopies {
 
   private static String directoryPathForPreservedCopy(String path, String copyName) {
     return Path.of(path).resolveSibling("." + copyName).toString();
-  }
-
-  /**
-   * Deletes a directory recursively without following symbolic links. Entries are streamed, because
-   * there can be millions.
-   */
-  private static void deleteRecursively(Path path) throws IOException {
-    if (Files.isDirectory(path, NOFOLLOW_LINKS)) {
-      try (DirectoryStream<Path> entries = Files.newDirectoryStream(path)) {
-        for (Path entry : entries) {
-          deleteRecursively(entry);
-        }
-      } catch (DirectoryIteratorException e) {
-        throw e.getCause();
-      }
-    }
-    Files.delete(path);
   }
 }

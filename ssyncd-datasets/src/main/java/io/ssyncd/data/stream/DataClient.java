@@ -1,6 +1,7 @@
 package io.ssyncd.data.stream;
 
 import io.ssyncd.data.DatasetException;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
@@ -190,7 +191,7 @@ public final class DataClient implements AutoCloseable {
 
   private void closeSocket(Socket socket) {
     open.remove(socket);
-    DataServer.closeQuietly(socket);
+    OwnFiles.closeQuietly(socket);
   }
 
   /** Closes all connections. Requests in progress fail immediately. */

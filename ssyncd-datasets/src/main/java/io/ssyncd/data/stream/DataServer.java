@@ -3,7 +3,7 @@ package io.ssyncd.data.stream;
 import io.ssyncd.data.Dataset;
 import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.log.concurrent.Threads;
-import java.io.Closeable;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -89,7 +89,7 @@ final class DataServer implements AutoCloseable {
     open.forEach(
         (socket, client) -> {
           if (client.service().getAsInt() == service) {
-            closeQuietly(socket);
+            OwnFiles.closeQuietly(socket);
           }
         });
   }
@@ -102,7 +102,7 @@ final class DataServer implements AutoCloseable {
     open.forEach(
         (socket, client) -> {
           if (client.stalled().getAsBoolean()) {
-            closeQuietly(socket);
+            OwnFiles.closeQuietly(socket);
           }
         });
   }
@@ -131,7 +131,7 @@ final class DataServer implements AutoCloseable {
               "Rejected a connection to data.port from {}, which has {} open connections.",
               from,
               connectionsFromHost);
-          closeQuietly(socket);
+          OwnFiles.closeQuietly(socket);
         }
       }
     } catch (IOException e) {
@@ -163,15 +163,7 @@ final class DataServer implements AutoCloseable {
 
   @Override
   public void close() {
-    closeQuietly(listener);
-    open.keySet().forEach(DataServer::closeQuietly);
-  }
-
-  static void closeQuietly(Closeable socket) {
-    try {
-      socket.close();
-    } catch (IOException e) {
-      log.warn("Cannot close the socket {}.", socket, e);
-    }
+    OwnFiles.closeQuietly(listener);
+    open.keySet().forEach(OwnFiles::closeQuietly);
   }
 }

@@ -7,6 +7,7 @@ import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.RevertedLocalChanges;
 import io.ssyncd.files.TreeEntry;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.DirectoryStream;
@@ -357,7 +358,7 @@ final class ConflictCopies {
           "Deleting the old conflict copies in {}, because the number of conflict copy directories"
               + " exceeds the file set's 'keep' setting.",
           each);
-      VersionStagingDirectory.deleteDirectoryRecursively(each);
+      OwnFiles.deleteRecursively(each);
     }
   }
 }

@@ -12,14 +12,11 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.GroupPrincipal;
 import java.nio.file.attribute.PosixFileAttributeView;
-import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.UserPrincipal;
 import java.nio.file.attribute.UserPrincipalLookupService;
 import java.nio.file.attribute.UserPrincipalNotFoundException;
-import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Set;
 
 /**
  * Resolves and applies file owners and groups, which are replicated by name. As in rsync, an ID
@@ -122,26 +119,12 @@ final class FileOwnerResolver {
   void setOwnerAndMode(PosixFileAttributeView view, TreeEntry entry) throws IOException {
     setOwner(view, entry);
     if (entry.type() != Type.LINK) {
-      view.setPermissions(toPosixPermissions(entry.mode()));
+      view.setPermissions(OwnFiles.permissionsOf(entry.mode()));
     }
   }
 
   void setOwner(PosixFileAttributeView view, TreeEntry entry) throws IOException {
     view.setOwner(lookUpUser(entry.owner()));
     view.setGroup(lookUpGroup(entry.group()));
-  }
-
-  static Set<PosixFilePermission> toPosixPermissions(int mode) {
-    Set<PosixFilePermission> all = EnumSet.noneOf(PosixFilePermission.class);
-    int bit = 0400;
-    // The PosixFilePermission constants are declared in the order of the mode bits, starting with
-    // the owner's read bit (0400).
-    for (PosixFilePermission each : PosixFilePermission.values()) {
-      if ((mode & bit) != 0) {
-        all.add(each);
-      }
-      bit >>= 1;
-    }
-    return all;
   }
 }

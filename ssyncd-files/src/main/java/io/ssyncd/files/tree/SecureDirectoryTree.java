@@ -3,6 +3,7 @@ package io.ssyncd.files.tree;
 import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.TreeEntry;
 import io.ssyncd.files.TreeEntry.Type;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.InputStream;
@@ -216,8 +217,7 @@ final class SecureDirectoryTree implements Closeable {
       return;
     }
     if (entry.type() == Type.FILE) {
-      view.setPermissions(
-          FileOwnerResolver.toPosixPermissions(entry.mode() & FileStat.of(file).permissions()));
+      view.setPermissions(OwnFiles.permissionsOf(entry.mode() & FileStat.of(file).permissions()));
     }
     owners.setOwnerAndMode(view, entry);
   }

@@ -8,6 +8,7 @@ import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.ScanDepth;
+import io.ssyncd.log.file.OwnFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -94,7 +95,7 @@ class CrashDuringInstallTest {
       two.write("own/file", "new");
       Files.delete(two.etc.resolve("unwanted"));
 
-      VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("dir"));
+      OwnFiles.deleteRecursively(one.etc.resolve("dir"));
       Files.delete(one.etc.resolve("file"));
       Files.delete(one.etc.resolve("gone"));
       Files.delete(one.etc.resolve("link"));

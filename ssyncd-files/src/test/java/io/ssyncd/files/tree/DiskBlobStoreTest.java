@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.files.BlobStore;
 import io.ssyncd.files.Hash;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.ByteArrayInputStream;
 import java.io.File;
 import java.io.IOException;
@@ -83,7 +84,7 @@ class DiskBlobStoreTest {
     new Random(size).nextBytes(bytes);
     Hash hash = Hash.of(bytes);
     blobs.put(hash, new ByteArrayInputStream(bytes));
-    VersionStagingDirectory.deleteDirectoryRecursively(dir.resolve("blobs"));
+    OwnFiles.deleteRecursively(dir.resolve("blobs"));
     assertThat(blobs.has(hash)).isFalse();
     blobs.put(hash, new ByteArrayInputStream(bytes));
     assertThat(blobs.read(hash, 0, 100_000)).isEqualTo(bytes);

@@ -12,6 +12,7 @@ import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.TreeEntry;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -145,8 +146,8 @@ class DiskFileSetTreeTest {
   void replacesPathsWhoseFileTypeChanged() throws Exception {
     one.write("file", "1").write("dir/in/deep", "1").write("real/x", "1").link("link", "file");
     two.applyVersion(7, one.collect(), one);
-    VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("dir"));
-    VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("real"));
+    OwnFiles.deleteRecursively(one.etc.resolve("dir"));
+    OwnFiles.deleteRecursively(one.etc.resolve("real"));
     Files.delete(one.etc.resolve("file"));
     Files.delete(one.etc.resolve("link"));
     one.write("file/now", "2").write("dir", "2").write("link/now", "2").link("real", "dir");
@@ -160,7 +161,7 @@ class DiskFileSetTreeTest {
     one.write("run/a.cfg", "1").write("b", "1");
     two.applyVersion(7, one.collect(), one);
     two.write("run/x.sock", "").write("local", "this host's");
-    VersionStagingDirectory.deleteDirectoryRecursively(one.etc.resolve("run"));
+    OwnFiles.deleteRecursively(one.etc.resolve("run"));
     two.applyVersion(8, one.collect(), one);
 
     assertThat(two.etc.resolve("run/x.sock")).exists();
@@ -279,7 +280,7 @@ class DiskFileSetTreeTest {
   void restoresDeletedBlobsFromInstalledFiles() throws Exception {
     Manifest first = one.write("a", "1").write("b", "2").collect();
     one.tree().markPublishedVersionAsInstalled(7, first);
-    VersionStagingDirectory.deleteDirectoryRecursively(dir.resolve("one/data/blobs"));
+    OwnFiles.deleteRecursively(dir.resolve("one/data/blobs"));
     assertThat(one.blobs.findMissing(first.contentHashes())).hasSize(2);
     one.write("b", "edited");
 
@@ -314,7 +315,7 @@ class DiskFileSetTreeTest {
     Manifest next = one.write("dir/a", "2").collect();
     two.fetch(next, one);
     two.tree().stageAndCheckVersion(8, next, written -> {});
-    VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve("dir"));
+    OwnFiles.deleteRecursively(two.etc.resolve("dir"));
     TestHost.installMergingEdits(two.open(BeforeDiskWriteHook.NONE), 8, next);
     assertHostsHaveSameFiles();
   }
@@ -346,7 +347,7 @@ class DiskFileSetTreeTest {
         () -> one.tree().prepareFilesForPublishing(before, false));
     assertThat(one.tree().prepareFilesForPublishing(before, true).entries()).hasSize(1);
 
-    VersionStagingDirectory.deleteDirectoryRecursively(one.etc);
+    OwnFiles.deleteRecursively(one.etc);
     assertRefused(
         RefusalReason.SHRUNK,
         "not a directory",
@@ -429,7 +430,7 @@ class DiskFileSetTreeTest {
   @Test
   void installedVersionIsRememberedWhenMetadataDirectoryIsDeleted() throws Exception {
     two.applyVersion(7, one.write("a", "1").collect(), one);
-    VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve(".ssyncd"));
+    OwnFiles.deleteRecursively(two.etc.resolve(".ssyncd"));
     two.write("a", "edited");
 
     assertThat(two.tree().installedVersion()).isEqualTo(7);

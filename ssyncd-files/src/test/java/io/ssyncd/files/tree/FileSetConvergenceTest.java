@@ -8,6 +8,7 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import io.ssyncd.files.ScanDepth;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.FileSystemException;
@@ -182,7 +183,7 @@ class FileSetConvergenceTest {
       }
       case 3 -> {
         if (random.nextInt(100) == 0) {
-          VersionStagingDirectory.deleteDirectoryRecursively(directory);
+          OwnFiles.deleteRecursively(directory);
         }
       }
       default -> {

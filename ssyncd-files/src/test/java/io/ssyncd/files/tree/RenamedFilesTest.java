@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.files.Manifest;
+import io.ssyncd.log.file.OwnFiles;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
@@ -42,7 +43,7 @@ class RenamedFilesTest {
     try (TestHost host = new TestHost(dir)) {
       Manifest before = writeCertificates(host.write("kept.pem", content), content);
       Files.move(host.etc.resolve("certs/0.pem"), host.etc.resolve("renamed.pem"));
-      VersionStagingDirectory.deleteDirectoryRecursively(host.etc.resolve("certs"));
+      OwnFiles.deleteRecursively(host.etc.resolve("certs"));
 
       assertThatThrownBy(() -> host.tree().prepareFilesForPublishing(before, false))
           .hasMessageStartingWith("19 of 22 files are missing");

@@ -9,6 +9,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.files.OverwrittenLocalEdit.OverwriteCause;
 import io.ssyncd.files.ReloadBlockedByLocalEditsException;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -86,7 +87,7 @@ class RevertedLocalChangesTest {
   @Test
   void reportsRolledBackChangesUntilTheyArePublishedAgain() throws Exception {
     chmod(two, "a", 0600);
-    VersionStagingDirectory.deleteDirectoryRecursively(two.etc.resolve("d"));
+    OwnFiles.deleteRecursively(two.etc.resolve("d"));
     Manifest edited = two.collect();
     two.tree().markPublishedVersionAsInstalled(8, edited);
     rollBack(8, edited);

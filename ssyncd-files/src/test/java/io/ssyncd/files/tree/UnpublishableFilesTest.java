@@ -12,6 +12,7 @@ import io.ssyncd.files.ReloadBlockedByLocalEditsException;
 import io.ssyncd.files.ScanDepth;
 import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.testkit.ExternalCommand;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -178,9 +179,7 @@ class UnpublishableFilesTest {
 
   @Test
   void publishesDeletionOnlyAfterQuietPeriod() throws Exception {
-    Manifest next =
-        scanAfterMaxDelay(
-            () -> VersionStagingDirectory.deleteDirectoryRecursively(host.etc.resolve("run")));
+    Manifest next = scanAfterMaxDelay(() -> OwnFiles.deleteRecursively(host.etc.resolve("run")));
 
     assertThat(next).isEqualTo(base);
     assertThat(tree.readManifestOfLiveDirectory()).isEqualTo(base);
@@ -295,7 +294,7 @@ class UnpublishableFilesTest {
   @Test
   void keepsFileWithInvalidNameWhenPeerDeletesItsDirectory() throws Exception {
     runShell("echo mine > \"run/$(printf 'caf\\351')\"; echo mine > \"run/$(printf 'a\\tb')\"");
-    VersionStagingDirectory.deleteDirectoryRecursively(other.etc.resolve("run"));
+    OwnFiles.deleteRecursively(other.etc.resolve("run"));
     Manifest next = other.collect();
 
     host.fetch(next, other);

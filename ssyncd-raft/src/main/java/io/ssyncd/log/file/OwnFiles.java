@@ -6,12 +6,18 @@ import java.io.OutputStream;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermission;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.EnumSet;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -55,6 +61,42 @@ public final class OwnFiles {
     try (OutputStream out = Channels.newOutputStream(create(file))) {
       out.write(text.getBytes(StandardCharsets.UTF_8));
     }
+  }
+
+  /**
+   * Deletes a file or a directory tree, if it exists, without following symbolic links. Entries are
+   * streamed, because there can be millions.
+   */
+  public static void deleteRecursively(Path path) throws IOException {
+    if (Files.isDirectory(path, LinkOption.NOFOLLOW_LINKS)) {
+      try (DirectoryStream<Path> entries = Files.newDirectoryStream(path)) {
+        for (Path entry : entries) {
+          deleteRecursively(entry);
+        }
+      } catch (DirectoryIteratorException e) {
+        throw new IOException(e.getCause());
+      }
+    }
+    Files.deleteIfExists(path);
+  }
+
+  /** Closes a file or a socket whose caller can do nothing about a failure, which is logged. */
+  public static void closeQuietly(@Nullable AutoCloseable resource) {
+    try {
+      if (resource != null) {
+        resource.close();
+      }
+    } catch (Exception e) {
+      log.warn("Cannot close {}.", resource, e);
+    }
+  }
+
+  /** Converts the nine permission bits of a mode, and ignores its other bits. */
+  public static Set<PosixFilePermission> permissionsOf(int mode) {
+    Set<PosixFilePermission> permissions = EnumSet.allOf(PosixFilePermission.class);
+    // The constants are declared in the order of the bits, starting with 0400.
+    permissions.removeIf(each -> (mode & (0400 >> each.ordinal())) == 0);
+    return permissions;
   }
 
   private static FileAttribute<?> permissionsAttribute(String mode) {

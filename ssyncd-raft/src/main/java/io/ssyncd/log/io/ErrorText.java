@@ -6,6 +6,7 @@ import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
+import java.util.Objects;
 
 /** Describes an exception to an operator, without Java class names. */
 public final class ErrorText {
@@ -18,14 +19,13 @@ public final class ErrorText {
     if (cause != null && (message == null || message.equals(cause.toString()))) {
       return describe(cause);
     }
-    if (error instanceof FileSystemException file && file.getReason() == null) {
-      return message + ": " + describeFileSystemError(file);
-    }
-    return message == null ? "no reason was given" : message;
+    return error instanceof FileSystemException file && file.getReason() == null
+        ? message + ": " + reason(error)
+        : Objects.requireNonNullElse(message, "no reason was given");
   }
 
-  /** Returns a reason for the file system exceptions whose JDK message contains only the path. */
-  private static String describeFileSystemError(FileSystemException error) {
+  /** Like {@link #describe}, but without the file's name, which the caller gives. */
+  public static String reason(Throwable error) {
     if (error instanceof NoSuchFileException) {
       return "no such file or directory";
     } else if (error instanceof AccessDeniedException) {
@@ -37,6 +37,8 @@ public final class ErrorText {
     } else if (error instanceof DirectoryNotEmptyException) {
       return "the directory is not empty";
     }
-    return "file system error";
+    String reason =
+        error instanceof FileSystemException file ? file.getReason() : error.getMessage();
+    return Objects.requireNonNullElse(reason, "input/output error");
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.log.tls;
 
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.log.tls.internal.MemberName;
 import io.ssyncd.log.tls.internal.Pem;
 import java.io.IOException;
@@ -221,17 +222,8 @@ public final class Authority {
     } catch (GeneralSecurityException e) {
       throw new IOException("Cannot use Java's key store: " + e.getMessage(), e);
     } finally {
-      deleteDirectoryAndItsFiles(directory);
+      OwnFiles.deleteRecursively(directory);
     }
-  }
-
-  private static void deleteDirectoryAndItsFiles(Path directory) throws IOException {
-    try (var files = Files.list(directory)) {
-      for (Path each : files.toList()) {
-        Files.delete(each);
-      }
-    }
-    Files.delete(directory);
   }
 
   private static void writeCertificateAndKeyFiles(

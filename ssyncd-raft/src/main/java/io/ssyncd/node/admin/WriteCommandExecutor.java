@@ -199,7 +199,7 @@ public final class WriteCommandExecutor {
     boolean wholeFeeds = scope == null || scope.kind().isProxy();
     return !request.dryRun()
         && wholeFeeds
-        && targets.containsAll(feeds.listOpenFeedsOfKinds(config.promotion().write()));
+        && targets.containsAll(feeds.listOpenFeedsOfKinds(LocalFeedRegistry.RESTORE_ORDER));
   }
 
   private WriteOrder.Fence leadershipFenceFor(WriteRequest request) {
@@ -230,14 +230,13 @@ public final class WriteCommandExecutor {
           scope.kind(), scope + " is not one of the record kinds that the command selected");
       return List.of();
     }
-    List<Kind> order = config.promotion().write();
     List<LocalFeed> targets =
         feeds.allFeeds().stream()
             .filter(local -> request.kinds().contains(local.feed().kind()))
             .filter(local -> scope == null || local.feed().covers(scope))
             .sorted(
                 Comparator.comparingInt(
-                    local -> positionInPromotionOrder(order, local.feed().kind())))
+                    local -> LocalFeedRegistry.RESTORE_ORDER.indexOf(local.feed().kind())))
             .toList();
     if (targets.isEmpty()) {
       reportBuilder.addError(
@@ -246,16 +245,6 @@ public final class WriteCommandExecutor {
               : "replication is not started on this member for any of the requested record kinds");
     }
     return targets;
-  }
-
-  /**
-   * Returns the position of a record kind in the order in which a new leader restores records.
-   * Kinds that {@code promotionOrder} does not list sort last.
-   */
-  private static int positionInPromotionOrder(List<Kind> promotionOrder, Kind kind) {
-    return promotionOrder.contains(kind)
-        ? promotionOrder.indexOf(kind)
-        : promotionOrder.size() + kind.ordinal();
   }
 
   private boolean tryLoadLastKnownReplica(WriteCommandReportBuilder reportBuilder)

@@ -141,7 +141,7 @@ public final class DataDirectory implements AutoCloseable {
       channel.write(ByteBuffer.wrap(pid), 0);
       return new DataDirectory(directory, channel, lock);
     } catch (IOException e) {
-      closeQuietly(channel);
+      OwnFiles.closeQuietly(channel);
       throw new LogRefusedException(
           "The data directory " + directory + " cannot be locked: " + e, e);
     }
@@ -277,16 +277,6 @@ public final class DataDirectory implements AutoCloseable {
     } catch (IOException e) {
       log.warn("The lock on the data directory {} could not be released.", directory, e);
     }
-    closeQuietly(channel);
-  }
-
-  private static void closeQuietly(@Nullable FileChannel channel) {
-    if (channel != null) {
-      try {
-        channel.close();
-      } catch (IOException e) {
-        log.debug("A file in the data directory could not be closed.", e);
-      }
-    }
+    OwnFiles.closeQuietly(channel);
   }
 }

@@ -66,7 +66,6 @@ public final class FeedReadiness {
    * @param caughtUp whether the member has caught up with the Raft log at least once since it
    *     started
    * @param configured whether this host's configuration names the farm or record kind
-   * @param writtenOnPromotion whether {@code promotion.write} includes the record kind
    * @param standbySyncEnabled whether standby sync is enabled
    * @param syncIntervalExceedsOneSecond whether the standby sync interval exceeds one second
    * @param vipFollowsLeader whether ssyncd writes a keepalived track file that moves the VIP to the
@@ -76,7 +75,6 @@ public final class FeedReadiness {
       boolean isLeader,
       boolean caughtUp,
       boolean configured,
-      boolean writtenOnPromotion,
       boolean standbySyncEnabled,
       boolean syncIntervalExceedsOneSecond,
       boolean vipFollowsLeader,
@@ -124,18 +122,6 @@ public final class FeedReadiness {
                 Readiness.notReady("the readiness check failed; the member's log has the error")));
     Readiness host =
         endpointReadiness.orElseGet(() -> proxy ? computeDefaultProxyReadiness() : Readiness.READY);
-    if (!roleAndSettings.writtenOnPromotion()) {
-      Readiness omitted =
-          replicatedRecordCount == 0
-              ? Readiness.READY
-              : degradedByDesign(
-                  Impact.STATE_LOST,
-                  "the promotion.write setting excludes this record kind, so a failover would not"
-                      + " restore its records",
-                  replicatedRecordCount);
-      return omitted.worseOf(
-          host.impact() == Impact.STATE_LOST ? host.markedAsIntentional() : host);
-    }
     if (endpointReadiness.isEmpty()) {
       return host;
     }

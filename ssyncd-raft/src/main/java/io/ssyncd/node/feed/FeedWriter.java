@@ -13,7 +13,6 @@ import io.ssyncd.node.runtime.TaskQueue;
 import io.ssyncd.session.Feed;
 import java.io.IOException;
 import java.time.Duration;
-import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -220,12 +219,6 @@ public final class FeedWriter {
     return tasks
         .submit(CancellableTask.ofUninterruptible(() -> operation.apply(endpoint.requireOpen())))
         .result();
-  }
-
-  /** Returns whether a write is in progress or finished within the given time. */
-  boolean hasWriteActivityWithin(Duration window) {
-    Instant last = health.status().lastWrite();
-    return tasks.isBusy() || (last != null && last.plus(window).isAfter(runtime.now()));
   }
 
   /**

@@ -15,10 +15,6 @@ import org.jspecify.annotations.Nullable;
  * Detects that clients keep using a follower's proxy, and reports whether their sessions are
  * forwarded to the leader.
  *
- * <p>Session events alone do not prove client traffic. Pound also sends them when ssyncd lists or
- * writes sessions, and when it expires sessions every 60 s. The warning therefore needs a delay of
- * several sampling periods that had events but no write.
- *
  * <p>Confined to the node thread, except for {@link #traffic}.
  */
 public final class FollowerTrafficDetector {
@@ -103,18 +99,10 @@ public final class FollowerTrafficDetector {
   }
 
   private TrafficSample takeSample(LocalFeed localFeed) {
-    // Pound also sends session events when ssyncd writes to it, so periods with a write are
-    // normally ignored. That does not work on a follower that forwards sessions to the leader,
-    // because it keeps writing while clients use Pound. On such a follower, use the counter that
-    // includes only the changes made by clients.
-    boolean standby = localFeed.changeForwardingSwitch().canForwardToLeader();
-    long events =
-        standby ? localFeed.countChangesCausedByClients() : localFeed.totalRecordChangeCount();
+    long events = localFeed.countChangesCausedByClients();
     TrafficSample before = samples.get(localFeed.feed());
     TrafficSample now = new TrafficSample(events, 0);
-    if (before != null
-        && events > before.eventCount()
-        && (standby || !localFeed.writer().hasWriteActivityWithin(window))) {
+    if (before != null && events > before.eventCount()) {
       now = new TrafficSample(events, before.consecutiveWindowsWithTraffic() + 1);
     }
     samples.put(localFeed.feed(), now);

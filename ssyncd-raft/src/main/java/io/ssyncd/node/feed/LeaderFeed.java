@@ -205,14 +205,6 @@ public final class LeaderFeed {
     return phase == PromotionPhase.WRITTEN || phase == PromotionPhase.INGESTING;
   }
 
-  /**
-   * Treats the records as restored without writing them. Used for record kinds that the setting
-   * {@code promotion.write} does not list.
-   */
-  void skipRestoringRecords() {
-    phase = PromotionPhase.WRITTEN;
-  }
-
   void startRestoringRecords() {
     if (phase == PromotionPhase.WAITING) {
       writeStartNanos = runtime.nanoTime();

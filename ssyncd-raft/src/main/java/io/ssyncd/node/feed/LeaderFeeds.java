@@ -1,5 +1,7 @@
 package io.ssyncd.node.feed;
 
+import static io.ssyncd.node.feed.LocalFeedRegistry.RESTORE_ORDER;
+
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.ingest.FeedIntake;
 import io.ssyncd.node.ingest.ForwardedRecordMerger;
@@ -24,13 +26,12 @@ import java.util.function.Function;
  * Coordinates the replication of all farms and record kinds during one leader term. Confined to the
  * node thread.
  *
- * <p>The leader restores records to the proxies and the kernel one record kind at a time, in the
- * configured order. The writes of one kind run in parallel. A slow write delays later kinds by at
- * most {@code promotion.deadline}.
+ * <p>The leader restores records to the proxies and the kernel one record kind at a time. The
+ * writes of one kind run in parallel. A slow write delays later kinds by at most {@code
+ * promotion.deadline}.
  */
 public final class LeaderFeeds {
   private final MemberRuntime runtime;
-  private final List<Kind> order;
   private final Duration kindTimeout;
   private final IngestBatcher ingest;
   private final ForwardedRecordMerger merges;
@@ -40,14 +41,11 @@ public final class LeaderFeeds {
   private int currentKindIndex;
 
   /**
-   * @param order the record kinds that a new leader restores, in order; unlisted kinds are not
-   *     written
    * @param kindTimeout how long the writes of one record kind may delay the writes of the next kind
    * @param feedFactory creates the object that replicates one farm or record kind during this term
    */
   public LeaderFeeds(
       MemberRuntime runtime,
-      List<Kind> order,
       Duration kindTimeout,
       IngestBatcher ingest,
       ForwardedRecordMerger merges,
@@ -55,7 +53,6 @@ public final class LeaderFeeds {
       Function<LocalFeed, LeaderFeed> feedFactory,
       List<LocalFeed> feeds) {
     this.runtime = runtime;
-    this.order = order;
     this.kindTimeout = kindTimeout;
     this.ingest = ingest;
     this.merges = merges;
@@ -70,11 +67,7 @@ public final class LeaderFeeds {
    */
   public void add(LocalFeed localFeed) {
     if (localFeed.isOpen()) {
-      LeaderFeed feed = feedFactory.apply(localFeed);
-      feeds.put(localFeed.feed(), feed);
-      if (!order.contains(localFeed.feed().kind())) {
-        feed.skipRestoringRecords();
-      }
+      feeds.put(localFeed.feed(), feedFactory.apply(localFeed));
     }
   }
 
@@ -87,18 +80,17 @@ public final class LeaderFeeds {
   }
 
   /**
-   * Starts the waiting writes to the proxies and the kernel whose turn has come. Record kinds are
-   * written in the configured order. A kind's turn comes when all writes of the earlier kinds have
-   * succeeded, failed or taken too long.
+   * Starts the waiting writes to the proxies and the kernel whose turn has come. A kind's turn
+   * comes when all writes of the earlier kinds have succeeded, failed or taken too long.
    */
   public void startPendingRestores() {
-    while (currentKindIndex < order.size()
-        && haveInitialRestoresEndedOrTimedOut(order.get(currentKindIndex))) {
+    while (currentKindIndex < RESTORE_ORDER.size()
+        && haveInitialRestoresEndedOrTimedOut(RESTORE_ORDER.get(currentKindIndex))) {
       currentKindIndex++;
     }
     for (LeaderFeed feed : feeds.values()) {
       if (feed.promotionPhase() == LeaderFeed.PromotionPhase.WAITING
-          && order.indexOf(feed.feed().kind()) <= currentKindIndex) {
+          && RESTORE_ORDER.indexOf(feed.feed().kind()) <= currentKindIndex) {
         feed.startRestoringRecords();
       }
       feed.restoreAfterUnreportedRestart();
@@ -215,8 +207,8 @@ public final class LeaderFeeds {
               // those, so they must be written now.
               List<SessionRecord> toWrite = committed ? records : merges.filterReplicated(records);
               if (!toWrite.isEmpty()) {
-                feeds.values().stream()
-                    .filter(feed -> order.contains(feed.feed().kind()))
+                feeds
+                    .values()
                     .forEach(feed -> feed.forwardedRecordWriter().queueForwardedRecords(toWrite));
               }
               feeds.values().forEach(feed -> feed.onSessionsMoved(moves));

@@ -206,14 +206,6 @@ public final class LocalChangeForwardingSwitch {
     mode = next;
   }
 
-  /**
-   * Returns whether this member can forward the source's local records to the leader, instead of
-   * committing them itself.
-   */
-  boolean canForwardToLeader() {
-    return queue != null;
-  }
-
   void requeueForNextLeader(SessionRecord record) {
     ForwardingQueue to = queue;
     if (to != null) {

@@ -238,7 +238,6 @@ public final class LocalFeed {
         now.connected(),
         now.events(),
         now.malformed(),
-        queryEndpoint(end -> end.source().notAdopted(), 0L),
         Stream.concat(
                 queryEndpoint(Endpoint::figures, List.<Figure>of()).stream(),
                 standby.metrics().stream())
@@ -322,14 +321,6 @@ public final class LocalFeed {
    */
   boolean isProxyFailingToSendSessionEvents() {
     return endpoint.endpointSatisfies(end -> end.source().isDeaf());
-  }
-
-  /**
-   * Returns the number of record changes seen in the local proxy or kernel, including changes that
-   * no client caused.
-   */
-  long totalRecordChangeCount() {
-    return sourceStatus().events();
   }
 
   /** Returns the number of changes that clients have caused so far, or 0 if that is unknown. */

@@ -24,13 +24,14 @@ import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
@@ -59,6 +60,10 @@ import org.slf4j.LoggerFactory;
  * the {@link HostRecords} methods.
  */
 public final class LocalFeedRegistry implements HostRecords {
+  /** The order in which a new leader restores the record kinds. A plug-in's kind comes last. */
+  public static final List<Kind> RESTORE_ORDER =
+      Arrays.stream(Kind.values()).sorted(Comparator.comparingInt(Kind::code)).toList();
+
   /**
    * The maximum number of replicated farms and record kinds, because each needs threads and a
    * connection.
@@ -75,7 +80,6 @@ public final class LocalFeedRegistry implements HostRecords {
   private final Supplier<TableView> table;
   private final NodeLoop loop;
   private final Duration writeTimeout;
-  private final Set<Kind> promotionKinds;
   private final Map<Kind, EndpointFactory> factories = new ConcurrentHashMap<>();
   private final FeedStartStopListener listener;
   private final SortedMap<Feed, LocalFeed> live = new TreeMap<>();
@@ -117,7 +121,6 @@ public final class LocalFeedRegistry implements HostRecords {
 
   /**
    * @param writeTimeout the time after which a write to the proxy or the kernel is interrupted
-   * @param promotionKinds the record kinds that a new leader restores to its proxies and kernel
    */
   public LocalFeedRegistry(
       MemberRuntime runtime,
@@ -125,7 +128,6 @@ public final class LocalFeedRegistry implements HostRecords {
       Supplier<TableView> table,
       NodeLoop loop,
       Duration writeTimeout,
-      Collection<Kind> promotionKinds,
       List<EndpointFactory> factories,
       FeedStartStopListener listener) {
     this.runtime = runtime;
@@ -133,7 +135,6 @@ public final class LocalFeedRegistry implements HostRecords {
     this.table = table;
     this.loop = loop;
     this.writeTimeout = writeTimeout;
-    this.promotionKinds = Set.copyOf(promotionKinds);
     this.listener = listener;
     for (EndpointFactory factory : factories) {
       this.factories.put(factory.kind(), factory);
@@ -358,8 +359,7 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   boolean isRestoredOnPromotion(Scope scope) {
     LocalFeed own = byFeed.get(Feed.of(scope));
-    return own != null && own.isOpen() && promotionKinds.contains(scope.kind())
-        || isRestoredAsDifferentRecordKind(scope);
+    return own != null && own.isOpen() || isRestoredAsDifferentRecordKind(scope);
   }
 
   /**
@@ -368,7 +368,6 @@ public final class LocalFeedRegistry implements HostRecords {
    */
   private boolean isRestoredAsDifferentRecordKind(Scope scope) {
     return publishedFeeds.stream()
-        .filter(local -> promotionKinds.contains(local.feed().kind()))
         .anyMatch(local -> !local.feed().covers(scope) && local.acceptsRecordsFrom(scope));
   }
 

@@ -30,7 +30,6 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.concurrent.ConcurrentSkipListMap;
@@ -177,20 +176,12 @@ public final class StandbySyncScheduler implements TableListener {
   private void startWriteIfDue(StandbySyncTracker feed, long nowNanos) {
     LocalFeed local = feed.localFeed();
     feed.onVipObserved(vip.get().mayReceiveClients());
-    String serving = describeSignsOfClientTraffic(feed, nowNanos);
-    String why = local.changeForwardingSwitch().canForwardToLeader() ? null : serving;
-    feed.setPauseReason(why);
-    if (why != null) {
-      // Writes are paused, so clear the warning about an earlier failed write. A separate warning
-      // (not-kept-current) already reports the pause.
-      local.health().resetToIdleIfInState(SinkState.FAILED);
-    }
+    boolean serving = mayProxyHaveClients(feed, nowNanos);
     if (feed.isNewProxyWaitingForWrite()) {
       startWrite(feed, /* proxyMayHaveClients= */ true);
-    } else if (why == null
-        && feed.isWriteDue(nowNanos, config.pause(feed.feed().kind()))
+    } else if (feed.isWriteDue(nowNanos, config.pause(feed.feed().kind()))
         && (isExemptFromCpuLimit(feed) || budget.mayStartNextTask(nowNanos))) {
-      startWrite(feed, serving != null);
+      startWrite(feed, serving);
     }
   }
 
@@ -251,29 +242,20 @@ public final class StandbySyncScheduler implements TableListener {
     }
   }
 
-  /**
-   * Returns why clients may be using the local proxy. Returns null if the proxy is idle, and always
-   * for kernel tables.
-   */
-  private @Nullable String describeSignsOfClientTraffic(StandbySyncTracker feed, long nowNanos) {
+  /** Returns whether clients may be using the local Pound. Is false for all other kinds. */
+  private boolean mayProxyHaveClients(StandbySyncTracker feed, long nowNanos) {
     if (!feed.feed().kind().isProxy()) {
-      return null;
+      return false;
     }
     boolean busy =
         feed.hasRecentTraffic(
             feed.localFeed().countChangesCausedByClients(), nowNanos, SERVING_GRACE_PERIOD);
     VipWatch where = vip.get();
-    if (where.holdsVip()) {
-      return "this host holds the VIP";
-    }
-    if (busy) {
-      return "this host is receiving client traffic";
-    }
     // If this member was the leader a moment ago, it may still have clients, unless the VIP is
     // known to be on another host.
-    return steppedDown.isTolerating(nowNanos) && where.mayReceiveClients()
-        ? "this member was the leader a moment ago and may still receive client traffic"
-        : null;
+    return busy
+        || where.holdsVip()
+        || (steppedDown.isTolerating(nowNanos) && where.mayReceiveClients());
   }
 
   private void startWrite(StandbySyncTracker feed, boolean proxyMayHaveClients) {
@@ -466,27 +448,15 @@ public final class StandbySyncScheduler implements TableListener {
     return waits;
   }
 
-  private static Optional<String> explainWhySyncIsBehind(StandbySyncTracker feed, List<Feed> slow) {
-    String paused = feed.standbySyncStatus().paused();
-    return paused == null && slow.contains(feed.feed())
-        ? Optional.of("the initial sync is still in progress")
-        : Optional.ofNullable(paused);
-  }
-
-  /** Returns a warning if standby sync is paused or its initial sync is slow, or null. */
+  /** Returns a warning about the feeds whose initial sync is slow, or null if there are none. */
   public @Nullable Warning syncLagWarning(List<Feed> slow) {
-    List<String> paused =
+    List<String> behind =
         Lists.map(
-            feedSyncs.values(),
-            each ->
-                explainWhySyncIsBehind(each, slow)
-                    .map(why -> each.feed() + ": " + why)
-                    .orElse(null));
-    return paused.isEmpty()
+            feedSyncs.keySet(),
+            feed -> slow.contains(feed) ? feed + ": the initial sync is still in progress" : null);
+    return behind.isEmpty()
         ? null
         : PoundWarning.NOT_KEPT_CURRENT.createWarning(
-            "The standby sync on this member is paused or incomplete ("
-                + String.join("; ", paused)
-                + ").");
+            "The standby sync on this member is incomplete (" + String.join("; ", behind) + ").");
   }
 }

@@ -78,7 +78,6 @@ final class StandbySyncTracker {
   private long lastFullSyncNanos;
   private long writes;
   private long records;
-  private volatile @Nullable String pauseReason;
   private volatile @Nullable CancellableTask<?> write;
 
   /**
@@ -230,7 +229,7 @@ final class StandbySyncTracker {
    * and the sink can do so without blocking. Returns false if the caller must record the changes.
    */
   synchronized boolean tryWriteWithoutBlocking(WriteOrder order) {
-    if (isWriting() || fullSyncNeeded || unwrittenLogEntryCount() > 0 || pauseReason != null) {
+    if (isWriting() || fullSyncNeeded || unwrittenLogEntryCount() > 0) {
       return false;
     }
     Optional<List<ScopeReport>> reports = local.writer().tryWriteWithoutBlocking(order);
@@ -321,14 +320,8 @@ final class StandbySyncTracker {
     return Duration.ofNanos(unsyncedSinceNanos == null ? 0 : nowNanos - unsyncedSinceNanos);
   }
 
-  /** Sets the reason why standby sync is paused, or null if it is running. */
-  void setPauseReason(@Nullable String why) {
-    pauseReason = why;
-  }
-
   /** Returns the standby sync status for display. Thread-safe. */
   synchronized FollowedSinks.Sink standbySyncStatus() {
-    return new FollowedSinks.Sink(
-        local.feed(), unwrittenLogEntryCount(), writes, records, pauseReason);
+    return new FollowedSinks.Sink(local.feed(), unwrittenLogEntryCount(), writes, records);
   }
 }

@@ -6,10 +6,8 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningSubjectNames;
 import io.ssyncd.session.Feed;
-import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -19,8 +17,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Finds replicated records that this member would not restore after a failover, because their
- * replication is stopped, their farm is not configured here, or {@code promotion.write} excludes
- * their kind. Thread-safe.
+ * replication is stopped, or their farm is not configured here. Thread-safe.
  */
 public final class UnrestorableRecordsCheck {
   /**
@@ -31,11 +28,9 @@ public final class UnrestorableRecordsCheck {
   private final TableView table;
   private final LocalFeedRegistry feeds;
   private final boolean witness;
-  private final List<Kind> promotionKinds;
 
   public UnrestorableRecordsCheck(NodeConfig config, TableView table, LocalFeedRegistry feeds) {
     this.witness = config.witness();
-    this.promotionKinds = config.promotion().write();
     this.table = table;
     this.feeds = feeds;
   }
@@ -126,12 +121,9 @@ public final class UnrestorableRecordsCheck {
     if (table.stoppedFeeds().contains(feed)) {
       return "whose replication is stopped";
     }
-    if (feed.kind().isOverride() && promotionKinds.contains(feed.kind())) {
-      return "which this member's settings do not select (ssyncdctl overrides reset removes them)";
-    }
-    return promotionKinds.contains(feed.kind())
-        ? "which is not configured on this host"
-        : "which the promotion.write setting excludes";
+    return feed.kind().isOverride()
+        ? "which this member's settings do not select (ssyncdctl overrides reset removes them)"
+        : "which is not configured on this host";
   }
 
   /**

@@ -407,7 +407,6 @@ public final class HealthPart implements Health {
               isLeader,
               replication.mayExchangeRecords(),
               configured.contains(feed),
-              config.promotion().write().contains(feed.kind()),
               standbySyncConfig.keeps(feed),
               standbySyncConfig.pause(feed.kind()).compareTo(Readiness.MAX_DELAY) > 0,
               config.promotion().drawsAddress(),

@@ -3,7 +3,6 @@ package io.ssyncd.node.internal;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.session.Feed;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The status of a follower's continuous writes of replicated records to its own proxy and kernel
@@ -28,8 +27,6 @@ public record FollowedSinks(double cpuShare, double cpuBound, List<Sink> sinks) 
    * @param lagEntries the number of relevant log entries that are not written to the sink yet
    * @param writes the number of completed writes since this member became a follower
    * @param records the number of records that those writes stored or deleted
-   * @param paused why standby sync is paused, or null if it is active
    */
-  public record Sink(
-      Feed feed, long lagEntries, long writes, long records, @Nullable String paused) {}
+  public record Sink(Feed feed, long lagEntries, long writes, long records) {}
 }

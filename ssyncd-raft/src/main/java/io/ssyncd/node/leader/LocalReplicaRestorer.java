@@ -52,7 +52,6 @@ public final class LocalReplicaRestorer {
   private final long deadlineNanos;
   private final long minOutageNanos;
   private final boolean hasStrictGate;
-  private final List<Kind> writtenKinds;
   private final NodeLoop loop;
   private final LocalFeedRegistry feeds;
   private final WriteCommandExecutor writes;
@@ -92,7 +91,6 @@ public final class LocalReplicaRestorer {
             PolicySettings.of(context.config(), context.tuning()).minOutage());
     this.hasStrictGate =
         promotion.gate() == NodeConfig.Gate.STRICT && promotion.trackFile().isPresent();
-    this.writtenKinds = promotion.write();
     this.loop = context.loop();
     this.feeds = feeds;
     this.writes = writes;
@@ -135,7 +133,7 @@ public final class LocalReplicaRestorer {
       delayNanos = Math.min(delayNanos, minOutageNanos);
     }
     boolean mayHoldVip = holdsVip || hasStrictGate;
-    List<Kind> kinds = mayHoldVip ? writtenKinds : activeActiveKinds();
+    List<Kind> kinds = mayHoldVip ? LocalFeedRegistry.RESTORE_ORDER : activeActiveKinds();
     if (!(mayHoldVip || (!caughtUp && !kinds.isEmpty()))
         || writesInFlight > 0
         || now - current.startNanos < (mayHoldVip ? delayNanos : minOutageNanos)) {

@@ -20,8 +20,7 @@
  * </ul>
  *
  * <p>A follower forwards kernel records even if it no longer holds the VIP, because NAT rules keep
- * serving clients that have a stale ARP entry. With {@code http.adopt = never}, a follower forwards
- * no Pound sessions.
+ * serving clients that have a stale ARP entry.
  *
  * <p>A restarted daemon has lost its queue and cannot tell where the VIP was, so it forwards the
  * records that were used since it was last up to date.

@@ -416,9 +416,9 @@ public final class LeadershipPolicy {
 
     /**
      * A member with sessions that only it knows keeps the VIP and requests leadership to replicate
-     * them; see {@link #updateLocalSessions}. Forwarding cannot replace this rule: it omits a Pound
-     * with {@code http.adopt = never} and sessions that are older than the daemon. The request
-     * waits for the settle time, because two hosts can hold the VIP after a partition.
+     * them; see {@link #updateLocalSessions}. Forwarding cannot replace this rule: it omits
+     * sessions that are older than the daemon. The request waits for the settle time, because two
+     * hosts can hold the VIP after a partition.
      */
     private void servedAlone() {
       if (!needsLeadership()) {

@@ -8,9 +8,8 @@
  * the policy's order of successors.
  *
  * <p>A member that served without a quorum requests leadership, although followers also forward
- * their sessions. Forwarding omits sessions that are older than the daemon, and those of a Pound
- * with {@code http.adopt = never}. A balancer knows that it holds the VIP only from {@code
- * promotion.vip} or keepalived's notify FIFO.
+ * their sessions. Forwarding omits sessions that are older than the daemon. A balancer knows that
+ * it holds the VIP only from {@code promotion.vip} or keepalived's notify FIFO.
  */
 @NullMarked
 package io.ssyncd.node.policy;

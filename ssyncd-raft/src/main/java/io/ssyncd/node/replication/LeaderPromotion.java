@@ -597,7 +597,6 @@ public final class LeaderPromotion {
     rebaseIntake.setRecordFilter(record -> rebase.refresh(record, ingest::isReplacedInBatch));
     return new LeaderFeeds(
         runtime,
-        context.config().promotion().write(),
         context.config().promotion().deadline(),
         ingest,
         new ForwardedRecordMerger(

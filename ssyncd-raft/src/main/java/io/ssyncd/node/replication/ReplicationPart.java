@@ -96,7 +96,6 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
             cluster.replica()::lastKnown,
             context.loop(),
             context.tuning().writeTimeout(),
-            config.promotion().write(),
             endpoints,
             feedListener);
     // A new clock offset changes the timestamps that the records must have on this host.

@@ -37,9 +37,9 @@
  *       each proxy, xt_recent table or nftables map whose write has finished. A leader with
  *       unfinished writes reports its normal state, INGESTING, but writes 50 (degraded) instead of
  *       100 to keepalived's track file.
- *   <li>With {@code http.adopt = newer}, the new leader also replicates sessions that exist only in
- *       its own Pound, or that are newer there than in the replicated state. Such sessions exist if
- *       clients reached that balancer before it became leader.
+ *   <li>The new leader also replicates sessions that exist only in its own Pound, or that are newer
+ *       there than in the replicated state. Such sessions exist if clients reached that balancer
+ *       before it became leader.
  * </ul>
  */
 @NullMarked

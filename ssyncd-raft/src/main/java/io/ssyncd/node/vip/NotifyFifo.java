@@ -1,5 +1,6 @@
 package io.ssyncd.node.vip;
 
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.internal.Strangers;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -89,7 +90,7 @@ final class NotifyFifo implements AutoCloseable {
       }
     }
     if (stale != null) {
-      closeQuietly(stale);
+      OwnFiles.closeQuietly(stale);
     }
   }
 
@@ -103,7 +104,7 @@ final class NotifyFifo implements AutoCloseable {
       runtime.wakeAll(this);
     }
     if (last != null) {
-      closeQuietly(last);
+      OwnFiles.closeQuietly(last);
     }
   }
 
@@ -197,15 +198,6 @@ final class NotifyFifo implements AutoCloseable {
         Thread.currentThread().interrupt();
       }
       left = (until - runtime.nanoTime()) / 1_000_000;
-    }
-  }
-
-  /** Closes the channel, which also unblocks the reader thread. */
-  private void closeQuietly(FileChannel channel) {
-    try {
-      channel.close();
-    } catch (IOException e) {
-      log.debug("Cannot close {}.", file, e);
     }
   }
 }

@@ -221,23 +221,17 @@ public enum PoundWarning implements WarningType {
       "Move the VIP, or run ssyncdctl switch master on this member.",
       "A follower's Pound has received client traffic for 30 s. The message says whether the new"
           + " sessions are forwarded to the leader. The follower does not forward its new sessions"
-          + " if another host holds the VIP, if `http.adopt = never` is set, or if the leader is"
+          + " if another host holds the VIP, or if the leader is"
           + " unreachable.",
       "Move the VIP to the leader, or make this member the leader with `ssyncdctl switch master`."),
   NOT_KEPT_CURRENT(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "A standby's Pound is not up to date",
-      "Wait if ssyncd or Pound just started. Otherwise move the VIP to the leader.",
+      "Wait until the standby has written its sessions.",
       "This follower's Pound lacks some replicated sessions, so a failover to it would be delayed."
-          + " This is normal just after the daemon or Pound has started. With `http.adopt = never`,"
-          + " it also happens while this host receives client traffic or holds the VIP, because"
-          + " ssyncd then does not write to its Pound. If ssyncd cannot detect the VIP, it assumes"
-          + " that a former leader still receives traffic for a few seconds.",
-      "Move the VIP to the leader, or leadership to the VIP holder. The standby sync resumes 5 s"
-          + " after this Pound's last client traffic, or 5 s after this member lost leadership. If"
-          + " this member's daemon or Pound has just started, wait for the warning to clear before"
-          + " you put another balancer into maintenance mode.");
+          + " This is normal just after the daemon or Pound has started.",
+      "Wait for the warning to clear before you put another balancer into maintenance mode.");
 
   @SuppressWarnings("ImmutableEnumChecker") // The record holds an unmodifiable list.
   private final Definition definition;

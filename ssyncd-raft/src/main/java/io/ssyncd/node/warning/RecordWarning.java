@@ -39,12 +39,12 @@ public enum RecordWarning implements WarningType {
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
       "Some records would not be restored after a failover",
-      "Enable or start the farm or record kind here, and check promotion.write.",
+      "Enable or start the farm or record kind here.",
       "The cluster holds replicated records that this member would not write to the proxy or the"
           + " kernel after a failover. Their farm or record kind was stopped with `ssyncdctl stop`,"
-          + " is not configured on this host, or is excluded from `promotion.write`.",
-      "Enable the farm or record kind in the configuration, run `ssyncdctl start`, or correct"
-          + " `promotion.write`. If no member needs the records any more, delete them with"
+          + " or is not configured on this host.",
+      "Enable the farm or record kind in the configuration, or run `ssyncdctl start`."
+          + " If no member needs the records any more, delete them with"
           + " `ssyncdctl clear`."),
   STOPPED_BUT_SERVING(
       Severity.DEGRADED,

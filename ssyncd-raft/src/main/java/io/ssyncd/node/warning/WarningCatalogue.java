@@ -14,12 +14,8 @@ import java.util.stream.Stream;
  *
  * <p>To add a warning, add an entry to the enum of its area, and create its instances with {@link
  * WarningType#createWarning}. If its advice depends on a field, override {@link
- * WarningType#adviceForOperator}. Then regenerate docs/reference/warnings.md:
- *
- * <pre>
- * mvn -q compile -pl ssyncd-raft &amp;&amp; java -cp ssyncd-raft/target/classes \
- *     io.ssyncd.node.warning.WarningsPage docs/reference/warnings.md
- * </pre>
+ * WarningType#adviceForOperator}. Then regenerate docs/reference/warnings.md with the command at
+ * its top.
  *
  * <p>Plug-ins may use codes that are not listed here. Such a warning has the severity DEGRADED, and
  * the status page does not show its text.

@@ -7,7 +7,6 @@ import io.ssyncd.session.Scope;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import java.util.UUID;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.random.RandomGenerator;
 import org.jspecify.annotations.Nullable;
 
@@ -75,11 +74,6 @@ public record ClearOrPurgeWatermark(ClearOrPurgeTarget target, long atMs) {
   }
 
   /** Returns a new request ID that encodes the time and the target of this clear or purge. */
-  public UUID encodeAsNewRequestId() {
-    return encodeAsNewRequestId(ThreadLocalRandom.current());
-  }
-
-  /** Like {@link #encodeAsNewRequestId()}, but takes the ID's random bits from the given source. */
   public UUID encodeAsNewRequestId(RandomGenerator source) {
     long random = source.nextInt(1 << 30);
     return new UUID(

@@ -33,7 +33,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -64,8 +63,8 @@ import org.slf4j.LoggerFactory;
  *   <li>A purge step deletes its records in any epoch and is not deduplicated.
  *   <li>A mark entry saves the current digest as a checkpoint. The last {@value
  *       TableState#MAX_DIGEST_CHECKPOINTS} checkpoints are kept.
- *   <li>A malformed entry is counted, logged and skipped. An entry from a newer release throws
- *       {@link io.ssyncd.log.UnsupportedEntryException}, which halts the member.
+ *   <li>A malformed entry is logged and skipped. An entry from a newer release throws {@link
+ *       io.ssyncd.log.UnsupportedEntryException}, which halts the member.
  * </ul>
  *
  * <p>The proposer enforces size limits, because applying an entry must give the same result on all
@@ -87,7 +86,6 @@ public final class SessionTable implements TableView, StateMachine {
 
   private final List<TableListener> listeners = new CopyOnWriteArrayList<>();
   private final AppliedIndexWaiters waiters = new AppliedIndexWaiters();
-  private final AtomicLongArray outcomes = new AtomicLongArray(Outcome.values().length);
   private final AtomicLong mutations = new AtomicLong();
 
   private final DeletionHistory deletionHistory = new DeletionHistory();
@@ -174,7 +172,6 @@ public final class SessionTable implements TableView, StateMachine {
     } finally {
       lock.writeLock().unlock();
     }
-    outcomes.incrementAndGet(outcome.ordinal());
     if (entry instanceof Entry.Batch batch && outcome == Outcome.APPLIED) {
       mutations.addAndGet(batch.mutations().size());
     }
@@ -276,14 +273,6 @@ public final class SessionTable implements TableView, StateMachine {
    */
   public int waiting() {
     return waiters.size();
-  }
-
-  /**
-   * Returns how many log entries were applied with the given result, such as duplicate or
-   * malformed, since this process started.
-   */
-  public long entries(Outcome outcome) {
-    return outcomes.get(outcome.ordinal());
   }
 
   /** Returns how many record changes (mutations) were applied since this process started. */

@@ -6,16 +6,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.node.ScriptedEndpoint;
 import io.ssyncd.node.TestCluster;
 import io.ssyncd.node.Warning;
-import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.ingest.IngestQueueCounters;
 import io.ssyncd.node.members.WarningRegistry;
-import io.ssyncd.node.runtime.CancellableTask;
 import io.ssyncd.node.runtime.VirtualTime;
-import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
@@ -71,20 +66,5 @@ class FollowerTrafficDetectorTest {
       simulateWindow(i % 3 == 0);
       assertThat(warnings()).isEmpty();
     }
-  }
-
-  /** Regression test: a long write requested by an operator was mistaken for client traffic. */
-  @Test
-  void daemonsOwnWritesToPoundDoNotCountAsClientTraffic() {
-    pound.gate = new CompletableFuture<>();
-    WriteOrder order =
-        WriteOrder.ofOperatorRequest(new SessionTable(), Set.of(), WriteOrder.Fence.NONE);
-    CancellableTask<?> write =
-        feed.writer().enqueueWriteToProxyOrKernel(order, FeedWriter.WriteTrigger.OPERATOR);
-    for (int i = 0; i < 20; i++) {
-      simulateWindow(true);
-      assertThat(warnings()).isEmpty();
-    }
-    write.cancel();
   }
 }

@@ -61,7 +61,6 @@ class StandbySyncSchedulerTest {
           () -> table,
           loop,
           AWAIT_TIMEOUT,
-          KINDS,
           KINDS.stream().map(host::factory).toList(),
           new LocalFeedRegistry.FeedStartStopListener() {
             @Override

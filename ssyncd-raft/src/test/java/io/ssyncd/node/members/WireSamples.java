@@ -46,6 +46,7 @@ import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
@@ -56,6 +57,7 @@ import java.util.UUID;
  * releases that support them. Releases before 1.3.0 have samples of stored data only.
  */
 public final class WireSamples {
+  private static final Random REQUEST_IDS = new Random(1);
   static final String FIRST_RELEASE = "fdf1d37";
 
   private static final long AT_MS = 1_795_230_816_000L;
@@ -145,7 +147,7 @@ public final class WireSamples {
     UUID random =
         new ClearOrPurgeWatermark(
                 ClearOrPurgeWatermark.ClearOrPurgeTarget.of(Kind.HAPROXY, STICK_TABLE), AT_MS)
-            .encodeAsNewRequestId();
+            .encodeAsNewRequestId(REQUEST_IDS);
     UUID request =
         new UUID(
             random.getMostSignificantBits(),

@@ -165,7 +165,6 @@ final class Site {
                 Durability.FSYNC),
             host.witness ? List.of() : List.of(proxies.feed()),
             new NodeConfig.Promotion(
-                List.of(proxies.feed().kind()),
                 watchesVip ? List.of(vipAddress()) : List.of(),
                 Optional.of(host.trackFile).filter(file -> watchesVip && mode.hasTrackFile()),
                 NodeConfig.Promotion.DEADLINE,

@@ -81,7 +81,6 @@ final class RecordedKeepalived implements VipWatch.HostNetworkState, KeepalivedD
    */
   static NodeConfig.Promotion settings(@Nullable String trackFile, String vips, String... names) {
     return new NodeConfig.Promotion(
-        List.of(),
         Stream.of(vips.split(" ", -1))
             .filter(each -> !each.isEmpty())
             .map(RecordedKeepalived::ip)

@@ -15,11 +15,13 @@ import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.util.List;
+import java.util.Random;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
 class ClearOrPurgeWatermarkTest {
+  private static final Random REQUEST_IDS = new Random(1);
   private static final long AT_MS = 1_700_000_000_000L;
   private static final long YEAR_MS = 365 * 86_400_000L;
   private static final Scope SHOP = Scope.farm("shop");
@@ -34,7 +36,7 @@ class ClearOrPurgeWatermarkTest {
   private void watermark(Kind kind, @Nullable Scope scope, long atMs) {
     UUID request =
         new ClearOrPurgeWatermark(ClearOrPurgeWatermark.ClearOrPurgeTarget.of(kind, scope), atMs)
-            .encodeAsNewRequestId();
+            .encodeAsNewRequestId(REQUEST_IDS);
     apply(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP));
   }
 
@@ -111,7 +113,7 @@ class ClearOrPurgeWatermarkTest {
     UUID request =
         new ClearOrPurgeWatermark(
                 ClearOrPurgeWatermark.ClearOrPurgeTarget.of(Kind.HTTP, SHOP), AT_MS)
-            .encodeAsNewRequestId();
+            .encodeAsNewRequestId(REQUEST_IDS);
     byte[] entry = EntryCodec.encode(new Entry.Command(request, ClearOrPurgeWatermark.NO_OP));
 
     table.apply(++index, AT_MS, entry);

@@ -97,7 +97,6 @@ class SessionTableTest {
     assertThat(apply(batch("lb1", 11, 1, "b"))).isEqualTo(Outcome.DUPLICATE);
     assertThat(apply(batch("lb1", 11, 0, "b"))).isEqualTo(Outcome.DUPLICATE);
     assertThat(table.digest()).isEqualTo(digest);
-    assertThat(table.entries(Outcome.DUPLICATE)).isEqualTo(2);
   }
 
   @Test
@@ -240,11 +239,10 @@ class SessionTableTest {
   }
 
   @Test
-  void malformedEntryIsCountedAndSkipped() {
+  void malformedEntryIsSkipped() {
     openEpoch("lb1");
     String digest = table.digest();
     assertThat(table.apply(++index, new byte[] {1, 1})).isEqualTo(Outcome.MALFORMED);
-    assertThat(table.entries(Outcome.MALFORMED)).isEqualTo(1);
     assertThat(table.digest()).isEqualTo(digest);
     assertThat(table.appliedIndex()).isEqualTo(12);
   }

@@ -14,8 +14,6 @@ import java.util.SortedMap;
  * @param notSent the number of records and deletions that the legacy protocol cannot carry, by
  *     reason
  * @param dropped the number of disconnected or refused backups, by reason
- * @param oneService whether a backup may be losing sessions because it keeps only one Pound service
- *     per listener (the last one that it received), but was sent several
  */
 public record BackupFigures(
     boolean listening,
@@ -24,5 +22,4 @@ public record BackupFigures(
     int bound,
     long frames,
     SortedMap<String, Long> notSent,
-    SortedMap<String, Long> dropped,
-    boolean oneService) {}
+    SortedMap<String, Long> dropped) {}

@@ -2,6 +2,7 @@ package io.ssyncd.sink.pair;
 
 import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.node.HostRecords;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.LegacyPairWarning;
@@ -129,8 +130,7 @@ public final class BackupListener implements AutoCloseable {
         config.maxWaiting(),
         counters.sentFrameCount(),
         counters.unsentChangeCountsByReason(),
-        counters.disconnectsByReason(),
-        counters.hasSeenListenerWithMultipleServices());
+        counters.disconnectsByReason());
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
@@ -196,7 +196,7 @@ public final class BackupListener implements AutoCloseable {
       Threads.startDaemon("old-backups-accept", () -> acceptLoop(taken));
       log.info("Listening for legacy backups on {}.", listenAddressText());
     } catch (IOException e) {
-      closeQuietly(opened);
+      OwnFiles.closeQuietly(opened);
       problem =
           "Cannot listen for legacy backups on "
               + listenAddressText()
@@ -297,20 +297,10 @@ public final class BackupListener implements AutoCloseable {
 
   private void closePortAndDisconnectLegacyBackups(String why) {
     log.info("Stopped serving legacy backups, because {}.", why);
-    closeQuietly(server);
+    OwnFiles.closeQuietly(server);
     server = null;
     for (LegacyBackupConnection connection : connections) {
       connection.close();
-    }
-  }
-
-  private static void closeQuietly(@Nullable ServerSocket socket) {
-    try {
-      if (socket != null) {
-        socket.close();
-      }
-    } catch (IOException e) {
-      log.debug("Cannot close the port for legacy backups: {}", e.toString());
     }
   }
 

@@ -8,7 +8,6 @@ import static java.time.Duration.ofSeconds;
 
 import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
-import io.ssyncd.source.pound.Adopt;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundctlTool;
 import io.ssyncd.source.pound.Thinning;
@@ -101,14 +100,6 @@ public final class HttpSection {
               + " first advance by the session's TTL divided by this number, or by"
               + " http.thinning.least if that is longer. For example, a TTL of 300 s and the value"
               + " 10 give 30 s.");
-  private static final Setting<Adopt> ADOPT =
-      SETTINGS.add(
-          Setting.word("adopt", Adopt.NEWER),
-          "Chooses what a new leader does with the sessions that its Pound already has. With the"
-              + " value newer, the leader replicates each session of its Pound that is missing from"
-              + " the replicated state or is newer than the replicated copy. With the value never,"
-              + " the leader replicates a session that its Pound already had only when that"
-              + " session's client sends another request.");
 
   static {
     SETTINGS.add(
@@ -176,7 +167,6 @@ public final class HttpSection {
     KindSettings limits = http.section("thinning");
     Thinning thinning =
         new Thinning(LEAST.read(limits), FRACTION.read(limits), Thinning.DEFAULT.unknownTtl());
-    Adopt adopt = ADOPT.read(http);
     return farm ->
         PoundLinkConfig.of(farm)
             .withSocketDirectory(socketDir)
@@ -184,8 +174,7 @@ public final class HttpSection {
             .withMaxSessions(maxSessions)
             .withDeleteHold(hold)
             .withDumpQuiet(quiet)
-            .withThinning(thinning)
-            .withAdopt(adopt);
+            .withThinning(thinning);
   }
 
   /**

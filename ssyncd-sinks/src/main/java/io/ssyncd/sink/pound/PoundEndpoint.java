@@ -29,6 +29,7 @@ import io.ssyncd.source.pound.SessionType;
 import io.ssyncd.source.readiness.ReadinessPoller;
 import io.ssyncd.table.TableView;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.List;
@@ -45,6 +46,8 @@ import org.slf4j.LoggerFactory;
  * shared connection, and a thread for periodic tasks.
  */
 public final class PoundEndpoint implements Endpoint, ClientPorts.Source {
+  private static final Duration EXPIRY_INTERVAL = Duration.ofSeconds(30);
+
   private static final Logger log = LoggerFactory.getLogger(PoundEndpoint.class);
 
   /**
@@ -124,7 +127,7 @@ public final class PoundEndpoint implements Endpoint, ClientPorts.Source {
     schedulePeriodically(() -> config.clock().millis(), CLOCK_CHECK_INTERVAL_MS);
     schedulePeriodically(
         source::tick, Math.max(1, Math.min(MAX_TICK_MS, config.deleteHold().toMillis() / 4)));
-    schedulePeriodically(source::expire, config.expiry().interval().toMillis());
+    schedulePeriodically(source::expire, EXPIRY_INTERVAL.toMillis());
     schedulePeriodically(
         link::askDeafAgain,
         Math.min(MAX_EVENT_PROBE_POLL_MS, config.deafCheck().least().toMillis()));

@@ -13,7 +13,6 @@ import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.source.pound.Adopt;
 import io.ssyncd.source.pound.Dump;
 import io.ssyncd.source.pound.FarmConfig;
 import io.ssyncd.source.pound.FarmFile;
@@ -479,11 +478,8 @@ public final class PoundSink implements SessionSink {
       tally.note(
           "Pound has "
               + count
-              + " sessions that are not in the replicated state. "
-              + (link.config().adopt() == Adopt.NEWER
-                  ? "These sessions will be replicated if this member becomes leader."
-                  : "They are not replicated until their clients send another request (http.adopt ="
-                      + " never)."));
+              + " sessions that are not in the replicated state. These sessions will be replicated"
+              + " if this member becomes leader.");
     }
   }
 

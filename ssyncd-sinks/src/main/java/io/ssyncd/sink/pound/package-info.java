@@ -23,7 +23,7 @@
  * <p>A Pound counts as serving clients while its host holds the VIP, and for 5 s after it reports a
  * client's activity. If the VIP holder is unknown, it also counts as serving clients for 5 s after
  * the member was leader. After writing to such a Pound, ssyncd pauses for as long as the write
- * took. With {@code http.adopt = never}, standby sync does not write to such a Pound.
+ * took.
  *
  * <p>Verification and reporting follow these rules:
  *

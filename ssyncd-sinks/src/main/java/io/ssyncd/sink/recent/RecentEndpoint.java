@@ -12,7 +12,6 @@ import io.ssyncd.sink.readiness.IpForwardingSettings;
 import io.ssyncd.source.readiness.ReadinessPoller;
 import io.ssyncd.source.recent.JiffiesWatch;
 import io.ssyncd.source.recent.KernelTables;
-import io.ssyncd.source.recent.RecentConfig;
 import io.ssyncd.source.recent.RecentSource;
 import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
@@ -40,11 +39,6 @@ public final class RecentEndpoint implements Endpoint {
   private final KernelTables tables;
   private final RecentTableReadinessCheck check;
   private final ReadinessPoller readiness;
-
-  /** Creates the reader and writer for the xt_recent tables of the running kernel. */
-  public RecentEndpoint(RecentConfig config) {
-    this(new KernelTables(config));
-  }
 
   /** Creates the reader and writer for the given xt_recent tables. */
   public RecentEndpoint(KernelTables tables) {

@@ -11,7 +11,6 @@ import io.ssyncd.pound.standin.SimulatorSessionType;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.sink.MergingCluster;
-import io.ssyncd.source.pound.Adopt;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.testkit.PoundProcess;
 import io.ssyncd.testkit.RealPound;
@@ -42,7 +41,7 @@ class PoundMergeTest {
   private final Map<String, PoundEndpoint> endpoints = new ConcurrentHashMap<>();
   private MergingCluster cluster;
 
-  private void start(boolean standbySync, Adopt adopt) throws Exception {
+  private void start(boolean standbySync) throws Exception {
     List<SimulatedBackend> backends =
         List.of(SimulatedBackend.of("127.0.0.1", 0), SimulatedBackend.of("127.0.0.2", 0));
     SimulatedService service =
@@ -66,8 +65,7 @@ class PoundMergeTest {
               "f1",
               List.of(new Farm.SimulatedListener(address, listener.port(), listener.services())));
     }
-    cluster =
-        new MergingCluster(directory, Feed.farm("f1"), standbySync, name -> open(name, adopt));
+    cluster = new MergingCluster(directory, Feed.farm("f1"), standbySync, name -> open(name));
     for (String name : MergingCluster.MEMBERS) {
       until(
           "a link",
@@ -75,13 +73,12 @@ class PoundMergeTest {
     }
   }
 
-  private PoundEndpoint open(String name, Adopt adopt) {
+  private PoundEndpoint open(String name) {
     PoundProcess pound = pounds.get(name);
     PoundLinkConfig config =
         PoundLinkConfig.of("f1")
             .withSocketDirectory(pound.sessionSocket().getParent())
-            .withDeleteHold(Duration.ofMillis(100))
-            .withAdopt(adopt);
+            .withDeleteHold(Duration.ofMillis(100));
     PoundEndpoint endpoint =
         new PoundEndpoint(
             config, Optional.of(pound.configFile()), Optional.empty(), Optional.empty());
@@ -140,7 +137,7 @@ class PoundMergeTest {
 
   @Test
   void newLeaderReceivesOldLeadersSessionsBeforeVipMoves() throws Exception {
-    start(true, Adopt.NEWER);
+    start(true);
     sendClientRequests("a", "before-", 50);
     FutureTask<Void> traffic =
         new FutureTask<>(
@@ -163,7 +160,7 @@ class PoundMergeTest {
 
   @Test
   void busyLeaderMergesFollowerSessionsWithoutLoss() throws Exception {
-    start(true, Adopt.NEWER);
+    start(true);
     cluster.assignVipTo("a", "b");
     FutureTask<Void> traffic =
         new FutureTask<>(
@@ -185,7 +182,7 @@ class PoundMergeTest {
 
   @Test
   void outOfSyncFollowerCannotMoveSessionToAnotherBackend() throws Exception {
-    start(false, Adopt.NEWER);
+    start(false);
     addSession("a", "established", 0);
     until("it is replicated", () -> replicatedBackends("c").containsKey("established"));
     awaitNextSecond();
@@ -201,7 +198,7 @@ class PoundMergeTest {
   @Test
   @Tag("short")
   void backendChangeOnFollowerReachesTheLeader() throws Exception {
-    start(true, Adopt.NEWER);
+    start(true);
     addSession("a", "moved", 0);
     until("c has it", () -> backendsInPound("c").containsKey("moved"));
     awaitNextSecond();
@@ -215,7 +212,7 @@ class PoundMergeTest {
   @Test
   @Tag("short")
   void mergeFromFollowerNeitherDeletesNorResurrectsSessions() throws Exception {
-    start(true, Adopt.NEWER);
+    start(true);
     cluster.assignVipTo("a", "b");
     addSession("a", "deleted-on-leader", 0);
     addSession("a", "deleted-on-follower", 0);
@@ -239,26 +236,12 @@ class PoundMergeTest {
 
   @Test
   void restartedStandbyForwardsTheSessionsOfItsOutage() throws Exception {
-    start(true, Adopt.NEWER);
+    start(true);
     cluster.stopEstablished("b");
     addSession("b", "outage", 1);
     cluster.startLate("b");
 
     until("the leader's Pound has it", () -> backendsInPound("a").containsKey("outage"));
     assertThat(replicatedBackends("a")).containsExactly(Map.entry("outage", "127.0.0.2"));
-  }
-
-  @Test
-  void leaderNeverMergesFollowerSessionsIfMergingIsDisabled() throws Exception {
-    start(true, Adopt.NEVER);
-    cluster.assignVipTo("a", "b");
-    addSession("b", "follower", 0);
-    until("b has seen it", () -> endpoints.get("b").source().traffic() > 0);
-    addSession("a", "leader", 0);
-
-    until("later sessions have arrived", () -> replicatedBackends("b").containsKey("leader"));
-    until("the leader has applied them", () -> replicatedBackends("a").containsKey("leader"));
-    assertThat(replicatedBackends("a")).containsOnlyKeys("leader");
-    assertThat(endpoints.get("b").source().canReportLocalChangesAsFollower()).isFalse();
   }
 }

@@ -9,7 +9,6 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
-import io.ssyncd.source.pound.Adopt;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundSource;
 import io.ssyncd.source.pound.SourceCounters;
@@ -501,37 +500,6 @@ class PoundSourceTest extends PoundFixture {
   }
 
   /**
-   * Only sessions that Pound already has when the member becomes leader are ignored. Later client
-   * activity is replicated.
-   */
-  @Test
-  void canBeConfiguredToIgnorePreexistingSessionsUntilUsed() throws Exception {
-    PoundSimulator pound = startPound();
-    pound.addSession(0, 0, key("unknown"), 0);
-    pound.addSession(0, 0, key("newer"), 1);
-    table.put(session(0, 0, 0, "newer", 50));
-    final HttpSession known = (HttpSession) table.atPosition(httpKey(0, 0, "newer"));
-    PoundEndpoint endpoint = startIngest(endpoint(config().withAdopt(Adopt.NEVER)));
-
-    awaitWithTimeout().until(() -> endpoint.source().notAdopted() == 2);
-    assertThat(table.byPosition().values()).containsExactly(known);
-
-    endpoint.source().stop();
-    endpoint.source().start(intake);
-    awaitWithTimeout().until(((PoundSource) endpoint.source())::reporting);
-    endpoint.source().resync();
-    nowS.addAndGet(100);
-    pound.routeClientRequestToBackend(0, 0, key("unknown"));
-    awaitWithTimeout().until(() -> table.atPosition(httpKey(0, 0, "unknown")) != null);
-    assertThat(table.atPosition(httpKey(0, 0, "newer"))).isEqualTo(known);
-    pound.routeClientRequestToBackend(0, 0, key("newer"));
-    awaitWithTimeout().until(() -> !known.equals(table.atPosition(httpKey(0, 0, "newer"))));
-    pound.routeClientRequestToBackend(0, 0, key("fresh"));
-    awaitWithTimeout().until(() -> table.size() == 3);
-    assertThat(endpoint.source().notAdopted()).isEqualTo(2);
-  }
-
-  /**
    * ssyncd cannot delete sessions from Pound. A purged or cleared session must be replicated again
    * only when its client returns.
    */
@@ -577,7 +545,7 @@ class PoundSourceTest extends PoundFixture {
   }
 
   @Test
-  void replicatesSessionsAlreadyInPoundByDefault() throws Exception {
+  void replicatesSessionsAlreadyInPound() throws Exception {
     PoundSimulator pound = startPound();
     pound.addSession(0, 0, key("unknown"), 0);
     pound.addSession(0, 0, key("newer"), 1);
@@ -588,6 +556,5 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout().until(() -> table.size() == 3);
     awaitWithTimeout()
         .until(() -> ((HttpSession) table.atPosition(httpKey(0, 0, "newer"))).backend() == 1);
-    assertThat(endpoint.source().notAdopted()).isZero();
   }
 }

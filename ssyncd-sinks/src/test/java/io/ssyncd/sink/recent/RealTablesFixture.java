@@ -56,7 +56,7 @@ abstract class RealTablesFixture {
     follower = createNamespace();
     leadersTables = new KernelTables(config(leader));
     leaderEndpoint = new RecentEndpoint(leadersTables);
-    followerEndpoint = new RecentEndpoint(config(follower));
+    followerEndpoint = new RecentEndpoint(new KernelTables(config(follower)));
     open.add(leaderEndpoint::close);
     open.add(followerEndpoint::close);
   }

@@ -208,11 +208,12 @@ class RealTablesTest extends RealTablesFixture {
     Duration persistence = Duration.ofSeconds(3);
     RecentEndpoint limited =
         new RecentEndpoint(
-            config(follower)
-                .withPolicies(
-                    List.of(
-                        new TablePolicy(
-                            "T", Optional.of(persistence), TablePolicy.Hits.PRESENCE))));
+            new KernelTables(
+                config(follower)
+                    .withPolicies(
+                        List.of(
+                            new TablePolicy(
+                                "T", Optional.of(persistence), TablePolicy.Hits.PRESENCE)))));
     open.add(limited::close);
     replicateEntry("T", "10.8.0.1", 1000);
     replicateEntry("T", FIRST, 1000);

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.sink.MergingCluster;
+import io.ssyncd.source.recent.KernelTables;
 import io.ssyncd.testkit.NetworkNamespace;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,7 +49,8 @@ class RecentMergeTest {
             directory,
             Feed.RECENT,
             true,
-            name -> new RecentEndpoint(RealTablesFixture.config(hosts.get(name))));
+            name ->
+                new RecentEndpoint(new KernelTables(RealTablesFixture.config(hosts.get(name)))));
   }
 
   @AfterEach

@@ -4,6 +4,7 @@ import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
+import java.time.Duration;
 import java.util.LinkedHashSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -26,6 +27,13 @@ import org.jspecify.annotations.Nullable;
  * </ul>
  */
 final class ExpiredPoundSessionSweep {
+  /**
+   * Lets Pound expire a session first. Pound 2.8a.15 sweeps only during a health check, and at most
+   * every 60 s. With {@code Alive 59} its sweeps are 118 s apart, and dead backends delay them
+   * more.
+   */
+  private static final Duration GRACE = Duration.ofMinutes(3);
+
   /** The maximum number of sessions that one sweep deletes. The rest wait for the next sweep. */
   static final int MAX_REMOVALS = 10_000;
 
@@ -96,7 +104,7 @@ final class ExpiredPoundSessionSweep {
     if (ttl <= 0) {
       return Long.MAX_VALUE;
     }
-    return ttl + config.thinning().intervalMs(ttl) + config.expiry().grace().toMillis();
+    return ttl + config.thinning().intervalMs(ttl) + GRACE.toMillis();
   }
 
   private boolean hasExceededTtl(HttpSession session) {

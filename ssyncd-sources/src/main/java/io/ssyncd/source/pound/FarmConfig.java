@@ -33,8 +33,6 @@ import org.jspecify.annotations.Nullable;
  * @param digest a hexadecimal SHA-256 that members compare. It covers the listeners' ports, and
  *     each service's name, request patterns and session settings (type, ID and TTL). It also covers
  *     the backends of services with sticky sessions.
- * @param unknownDirectives the first {@link #MAX_UNKNOWN} directives that Pound 2.8a.15 does not
- *     know, each as {@code file:line: directive}. They are ignored, because Pound versions differ.
  */
 public record FarmConfig(
     Path file,
@@ -43,15 +41,10 @@ public record FarmConfig(
     List<Listener> listeners,
     boolean globalSessions,
     Instant newestModification,
-    String digest,
-    List<String> unknownDirectives) {
-
-  /** The maximum number of unknown directives that are listed. */
-  public static final int MAX_UNKNOWN = 20;
+    String digest) {
 
   public FarmConfig {
     listeners = List.copyOf(listeners);
-    unknownDirectives = List.copyOf(unknownDirectives);
   }
 
   /**
@@ -147,12 +140,8 @@ public record FarmConfig(
     }
   }
 
-  /**
-   * Reads a pound.cfg and its included files.
-   *
-   * @throws FarmConfigException if the file is unreadable, or Pound would not start with it
-   */
-  public static FarmConfig read(Path file) throws FarmConfigException {
+  /** Like {@link #read(Path, String)}, for any farm. */
+  static FarmConfig read(Path file) throws FarmConfigException {
     return new FarmConfigReader(file).read().config();
   }
 

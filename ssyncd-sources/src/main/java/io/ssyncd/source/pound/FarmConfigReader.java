@@ -40,7 +40,6 @@ final class FarmConfigReader {
   private final Path file;
   private final PoundConfigLineReader lines;
   private final PoundConfigDigest digest = new PoundConfigDigest();
-  private final List<String> unknown = new ArrayList<>();
 
   private final List<PoundServiceIdentity> names = new ArrayList<>();
   private final List<Backend> globalBackends = new ArrayList<>();
@@ -94,8 +93,7 @@ final class FarmConfigReader {
             listeners,
             globalSessions,
             lines.newestFileModificationTime(),
-            digest.toHex(),
-            unknown);
+            digest.toHex());
     return new PoundFarm(
         config,
         names,
@@ -326,8 +324,9 @@ final class FarmConfigReader {
   }
 
   /**
-   * Skips a pound.cfg directive that does not affect sessions. Fails on a block directive such as
-   * {@code Service}, which at this position indicates a missing or misplaced {@code End}.
+   * Skips a pound.cfg directive that does not affect sessions, or that only another version of
+   * Pound knows. Fails on a block directive such as {@code Service}, which at this position
+   * indicates a missing or misplaced {@code End}.
    */
   private void skipDirective(PoundConfigLine line, @Nullable PoundConfigLine block)
       throws FarmConfigException {
@@ -337,11 +336,6 @@ final class FarmConfigReader {
               + (block == null
                   ? " is not allowed outside a block"
                   : " is not allowed inside the " + describeBlock(block)));
-    }
-    if (!PoundConfigDirectiveNames.contains(line.directive())
-        && unknown.size() < FarmConfig.MAX_UNKNOWN) {
-      unknown.add(
-          line.location() + ": " + PoundConfigLine.reinterpretLatin1AsUtf8(line.directive()));
     }
   }
 

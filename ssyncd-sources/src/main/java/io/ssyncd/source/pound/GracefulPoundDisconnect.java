@@ -3,6 +3,7 @@ package io.ssyncd.source.pound;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.OptionalInt;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,6 +23,9 @@ import org.slf4j.LoggerFactory;
  * </ol>
  */
 final class GracefulPoundDisconnect {
+  /** The idle time after which a closing connection counts as drained. */
+  private static final Duration DRAIN_QUIET = Duration.ofMillis(100);
+
   private static final Logger log = LoggerFactory.getLogger(GracefulPoundDisconnect.class);
   private static final int TICK_MS = 10;
 
@@ -87,7 +91,7 @@ final class GracefulPoundDisconnect {
       // there is nothing to drain from connectionToClose.
       return;
     }
-    long deadline = System.nanoTime() + config.closeTimeout().toNanos();
+    long deadline = System.nanoTime() + PoundLinkConfig.CLOSE_TIMEOUT.toNanos();
     long quietSince = 0;
     while (System.nanoTime() < deadline) {
       int bytesOnFirst = discardAvailableInput(connectionToClose, TICK_MS);
@@ -101,7 +105,7 @@ final class GracefulPoundDisconnect {
         quietSince = 0;
       } else if (quietSince == 0) {
         quietSince = now;
-      } else if (now - quietSince >= config.drainQuiet().toNanos()) {
+      } else if (now - quietSince >= DRAIN_QUIET.toNanos()) {
         return;
       }
     }
@@ -110,7 +114,7 @@ final class GracefulPoundDisconnect {
   /** Shuts down the socket's output, and waits for Pound to close its end. */
   private void halfCloseAndAwaitEof(PoundSocket socket) throws IOException {
     socket.shutdownOutput();
-    long deadline = System.nanoTime() + config.closeTimeout().toNanos();
+    long deadline = System.nanoTime() + PoundLinkConfig.CLOSE_TIMEOUT.toNanos();
     while (System.nanoTime() < deadline) {
       if (discardAvailableInput(socket, TICK_MS) < 0) {
         return;

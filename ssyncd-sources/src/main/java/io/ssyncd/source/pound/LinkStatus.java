@@ -8,26 +8,20 @@ import java.util.List;
  *
  * @param connected whether Pound is connected
  * @param live whether a check has confirmed that Pound sends session events on this connection
- * @param sessions the number of sessions that Pound is known to hold
- * @param bound the maximum number of tracked sessions
- * @param overflows the number of sessions that were ignored because {@code bound} was reached
+ * @param overflows the number of sessions that were ignored because the limit was reached
  * @param events the number of frames received since the daemon started
  * @param malformed the number of connections that ended because of invalid data
  * @param late the number of sessions that had already exceeded their TTL when Pound reported them
- * @param unexpected the number of frames of a type that Pound should never send
  * @param connections the number of connections so far
  * @param warnings the current warnings
  */
 public record LinkStatus(
     boolean connected,
     boolean live,
-    int sessions,
-    int bound,
     long overflows,
     long events,
     long malformed,
     long late,
-    long unexpected,
     long connections,
     List<Warning> warnings) {
   public LinkStatus {

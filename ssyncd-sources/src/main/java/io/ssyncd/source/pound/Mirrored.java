@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>The submitted version ({@link #reported}), which was last submitted for replication.
- *   <li>The skipped version ({@link #notAdopted}), which the leader chose not to replicate.
+ *   <li>The skipped version ({@link #skipped}), which the leader chose not to replicate.
  * </ul>
  *
  * <p>The lock of {@link PoundSource} guards both fields, and their setters also update the {@link
@@ -48,7 +48,7 @@ public final class Mirrored {
   private final long generation;
   private final @Nullable HttpSession previous;
   private @Nullable HttpSession reported;
-  private @Nullable HttpSession notAdopted;
+  private @Nullable HttpSession skipped;
 
   Mirrored(Mirror mirror, HttpSession session, long generation, @Nullable Mirrored before) {
     this.mirror = mirror;
@@ -56,7 +56,7 @@ public final class Mirrored {
     this.generation = generation;
     this.previous = before == null ? null : before.session;
     this.reported = before == null ? null : before.reported;
-    this.notAdopted = before == null ? null : before.notAdopted;
+    this.skipped = before == null ? null : before.skipped;
   }
 
   /** Decodes a session that {@link #encodeTo} encoded. */
@@ -67,7 +67,7 @@ public final class Mirrored {
     HttpKey key = new HttpKey(farm, listener, service, readBytes(from));
     this.session = readBackendAndLastAccess(key, from);
     this.reported = readNullableSession(from);
-    this.notAdopted = readNullableSession(from);
+    this.skipped = readNullableSession(from);
     this.generation = from.getLong();
     this.previous = null;
   }
@@ -106,23 +106,23 @@ public final class Mirrored {
 
   /**
    * Returns the version of this session that this member, as leader, found in Pound but did not
-   * replicate. Returns null if there is none. The leader skips a version if the setting {@code
-   * http.adopt} excludes it (see {@link Adopt}), or if the cluster has already deleted the session.
+   * replicate. Returns null if there is none. The leader skips a version if the cluster has already
+   * deleted the session.
    */
   @Nullable HttpSession versionExcludedFromReplication() {
-    return notAdopted;
+    return skipped;
   }
 
   void setVersionExcludedFromReplication(HttpSession skippedVersion) {
-    notAdopted = skippedVersion;
-    mirror.updateStoredSessionIfPresent(this, now -> now.notAdopted = skippedVersion);
+    skipped = skippedVersion;
+    mirror.updateStoredSessionIfPresent(this, now -> now.skipped = skippedVersion);
   }
 
   void encodeTo(ByteBuffer to) {
     writeKey(session.key(), to);
     writeBackendAndLastAccess(session, to);
     writeOptionalSessionVersion(reported, to);
-    writeOptionalSessionVersion(notAdopted, to);
+    writeOptionalSessionVersion(skipped, to);
     to.putLong(generation);
   }
 

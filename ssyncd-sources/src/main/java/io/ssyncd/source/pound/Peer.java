@@ -12,10 +12,9 @@ import jnr.unixsocket.Credentials;
  * The Pound process that listens on a session socket.
  *
  * @param process the process identity
- * @param uid the process's user ID
  * @param configuredAtMs when the process read its configuration, in wall-clock milliseconds
  */
-public record Peer(PeerProcess process, int uid, long configuredAtMs) {
+public record Peer(PeerProcess process, long configuredAtMs) {
   /**
    * A counter that supplies a unique identity for each connection to a Pound in another PID
    * namespace. ssyncd cannot tell such Pound processes apart, so each connection counts as a new
@@ -58,7 +57,7 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
       long socketModifiedMs =
           Files.getLastModifiedTime(socketPath, LinkOption.NOFOLLOW_LINKS).toMillis();
       return new Peer(
-          new PeerProcess(0, UNKNOWN_PROCESS_COUNTER.incrementAndGet()), uid, socketModifiedMs);
+          new PeerProcess(0, UNKNOWN_PROCESS_COUNTER.incrementAndGet()), socketModifiedMs);
     }
     PeerProcess process =
         PeerProcess.findRunning(pid)
@@ -75,6 +74,6 @@ public record Peer(PeerProcess process, int uid, long configuredAtMs) {
                     new LinkException(
                         PoundWarning.POUND_UNREACHABLE.code(),
                         socketPath + ": the Pound process (pid " + pid + ") has exited"));
-    return new Peer(process, uid, configured);
+    return new Peer(process, configured);
   }
 }

@@ -595,7 +595,7 @@ public final class PoundConnection {
     sendLock.lock();
     try {
       frameWriter.accept(controlBuffer.clear());
-      writeFully(controlBuffer.flip(), config.closeTimeout(), InterruptPolicy.CONTINUE);
+      writeFully(controlBuffer.flip(), PoundLinkConfig.CLOSE_TIMEOUT, InterruptPolicy.CONTINUE);
     } catch (InterruptedException e) {
       throw new AssertionError("an uninterruptible send was interrupted", e);
     } finally {

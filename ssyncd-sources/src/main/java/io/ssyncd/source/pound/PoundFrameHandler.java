@@ -28,7 +28,6 @@ final class PoundFrameHandler {
   private final AtomicLong generation = new AtomicLong();
   private final AtomicLong events = new AtomicLong();
   private final AtomicLong late = new AtomicLong();
-  private final AtomicLong unexpected = new AtomicLong();
   private final AtomicLong traffic = new AtomicLong();
   private final AtomicLong global = new AtomicLong();
 
@@ -107,11 +106,6 @@ final class PoundFrameHandler {
     return late.get();
   }
 
-  /** Returns the number of received frames of a type that Pound should never send. */
-  long unexpectedFrameCount() {
-    return unexpected.get();
-  }
-
   /**
    * Returns the number of session events that were ignored because they may belong to a global
    * service, which pound.cfg declares outside any listener.
@@ -140,8 +134,6 @@ final class PoundFrameHandler {
           time.toClusterTime(update.session(), clockAtLastRead), activeDump, /* fromDump= */ false);
     } else if (frame instanceof Frame.Delete delete) {
       onSessionDeleteFrame(delete, activeDump);
-    } else {
-      unexpected.incrementAndGet();
     }
   }
 

@@ -270,13 +270,10 @@ public final class PoundLink implements AutoCloseable {
     return new LinkStatus(
         now != null,
         dump != null && dump.proves(),
-        mirror.size(),
-        mirror.bound(),
         mirror.overflows(),
         frames.frameCount(),
         malformed.get(),
         frames.ignoredExpiredSessionCount(),
-        frames.unexpectedFrameCount(),
         connections.get(),
         warnings);
   }
@@ -285,7 +282,7 @@ public final class PoundLink implements AutoCloseable {
   // until the link is closed.
 
   private void reconnectLoop() {
-    Backoff backoff = config.reconnect().newBackoff();
+    Backoff backoff = PoundLinkConfig.BackOff.RECONNECT.newBackoff();
     while (!isClosing()) {
       boolean completedDump = false;
       try {
@@ -472,7 +469,7 @@ public final class PoundLink implements AutoCloseable {
       now.requestStop();
     }
     try {
-      reader.join(config.closeTimeout().multipliedBy(4).toMillis());
+      reader.join(PoundLinkConfig.CLOSE_TIMEOUT.multipliedBy(4).toMillis());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }

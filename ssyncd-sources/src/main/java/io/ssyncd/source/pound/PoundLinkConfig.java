@@ -22,17 +22,11 @@ import java.util.function.Consumer;
  * @param dumpQuiet the idle time that ends a session dump if the kernel does not report the
  *     socket's send queue size
  * @param answerTimeout how long Pound may neither read nor send before it counts as unresponsive
- * @param reconnect the initial and maximum delay before reconnecting
  * @param deafCheck the initial and maximum delay before probing a Pound that sends no session
  *     events; each probe leaves a test session in Pound until its next expiry sweep
- * @param drainQuiet the idle time after which a closing connection counts as drained
- * @param closeTimeout the timeout for each step of closing
  * @param deleteHold how long the deletion of an unexpired session is delayed before it is
  *     replicated
  * @param thinning limits how often a session's last-access time is replicated
- * @param expiry when the leader removes expired sessions that no Pound has deleted
- * @param adopt whether to replicate the sessions that Pound already has when this member becomes
- *     leader
  * @param clock this host's clock
  */
 public record PoundLinkConfig(
@@ -42,14 +36,9 @@ public record PoundLinkConfig(
     int maxSessions,
     Duration dumpQuiet,
     Duration answerTimeout,
-    BackOff reconnect,
     BackOff deafCheck,
-    Duration drainQuiet,
-    Duration closeTimeout,
     Duration deleteHold,
     Thinning thinning,
-    Expiry expiry,
-    Adopt adopt,
     HostClock clock) {
 
   /** The socket directory that is hard-coded in Pound 2.8a.15. */
@@ -57,6 +46,9 @@ public record PoundLinkConfig(
 
   /** The default of {@code http.max-sessions}. */
   public static final int DEFAULT_MAX_SESSIONS = 2_000_000;
+
+  /** The timeout for each step of closing a connection. */
+  static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
   public PoundLinkConfig {
     Scope.farm(farm);
@@ -70,11 +62,12 @@ public record PoundLinkConfig(
    */
   public record BackOff(Duration least, Duration most) {
     /**
-     * The default backoff for reconnecting to Pound, from 20 ms to 2 s. A killed Pound worker
-     * restarts within 10 to 30 ms, and starts to serve requests 2 s later. The short delays let
-     * ssyncd reconnect before the new worker serves its first request.
+     * The backoff for reconnecting to Pound, from 20 ms to 2 s. A killed Pound worker restarts
+     * within 10 to 30 ms, and starts to serve requests 2 s later. The short delays let ssyncd
+     * reconnect before the new worker serves its first request.
      */
-    public static final BackOff DEFAULT = new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2));
+    public static final BackOff RECONNECT =
+        new BackOff(Duration.ofMillis(20), Duration.ofSeconds(2));
 
     /**
      * The backoff, from 5 s to 60 s, between checks of whether a Pound has resumed sending session
@@ -96,27 +89,6 @@ public record PoundLinkConfig(
     }
   }
 
-  /**
-   * Settings for the leader's removal of expired sessions that no Pound has deleted. A session is
-   * removed when it has been idle for its TTL, plus the throttling interval for last-access
-   * updates, plus {@code grace}.
-   *
-   * <p>The grace period lets Pound expire the session first. Pound 2.8a.15 sweeps expired sessions
-   * only during a backend health check, and at most once every 60 s. With a check every 59 s
-   * ({@code Alive 59} in pound.cfg), the sweeps are therefore 118 s apart. Waiting for dead
-   * backends can delay them further. The default of three minutes covers this delay and Pound's
-   * rounding to whole seconds.
-   *
-   * @param grace the extra idle time, which must exceed the longest time between two of Pound's
-   *     sweeps
-   * @param interval the time between two scans of the replicated state
-   */
-  public record Expiry(Duration grace, Duration interval) {
-    /** A grace period of 180 s, and a scan every 30 s. */
-    public static final Expiry DEFAULT =
-        new Expiry(Duration.ofSeconds(180), Duration.ofSeconds(30));
-  }
-
   /** Returns the default settings for a farm whose socket is in {@code /tmp}. */
   public static PoundLinkConfig of(String farm) {
     return new PoundLinkConfig(
@@ -126,14 +98,9 @@ public record PoundLinkConfig(
         DEFAULT_MAX_SESSIONS,
         Duration.ofMillis(500),
         Duration.ofSeconds(10),
-        BackOff.DEFAULT,
         BackOff.DEAF,
-        Duration.ofMillis(100),
-        Duration.ofSeconds(2),
         Duration.ofSeconds(60),
         Thinning.DEFAULT,
-        Expiry.DEFAULT,
-        Adopt.NEWER,
         HostClock.system());
   }
 
@@ -192,14 +159,6 @@ public record PoundLinkConfig(
     return copyWithChange(draft -> draft.thinning = value);
   }
 
-  /**
-   * Returns a copy with the given policy for sessions that Pound already has when this member
-   * becomes leader.
-   */
-  public PoundLinkConfig withAdopt(Adopt value) {
-    return copyWithChange(draft -> draft.adopt = value);
-  }
-
   /** Returns a copy that uses the given clock. */
   public PoundLinkConfig withClock(HostClock value) {
     return copyWithChange(draft -> draft.clock = value);
@@ -219,14 +178,9 @@ public record PoundLinkConfig(
     private int maxSessions = maxSessions();
     private Duration dumpQuiet = dumpQuiet();
     private Duration answerTimeout = answerTimeout();
-    private BackOff reconnect = reconnect();
     private BackOff deafCheck = deafCheck();
-    private Duration drainQuiet = drainQuiet();
-    private Duration closeTimeout = closeTimeout();
     private Duration deleteHold = deleteHold();
     private Thinning thinning = thinning();
-    private Expiry expiry = expiry();
-    private Adopt adopt = adopt();
     private HostClock clock = clock();
 
     PoundLinkConfig build() {
@@ -237,14 +191,9 @@ public record PoundLinkConfig(
           maxSessions,
           dumpQuiet,
           answerTimeout,
-          reconnect,
           deafCheck,
-          drainQuiet,
-          closeTimeout,
           deleteHold,
           thinning,
-          expiry,
-          adopt,
           clock);
     }
   }

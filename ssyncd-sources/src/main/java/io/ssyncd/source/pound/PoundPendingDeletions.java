@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
  * all sessions.
  *
  * <p>A submitted deletion is tracked until it is committed, so that it can be submitted again if it
- * was lost. When this collection is full, further deletions are only counted, and the leader
- * expires those sessions later.
+ * was lost. When this collection is full, further deletions are ignored, and the leader expires
+ * those sessions later.
  */
 final class PoundPendingDeletions {
   private final int capacity;
@@ -36,7 +36,6 @@ final class PoundPendingDeletions {
    */
   private final Map<Mirror.ServiceId, Set<HttpKey>> unsubmittedByService = new HashMap<>();
 
-  private long overflows;
   private long cancelledCount;
   private long discardedCount;
 
@@ -59,14 +58,6 @@ final class PoundPendingDeletions {
    */
   int size() {
     return pending.size();
-  }
-
-  /**
-   * Returns how many session deletions were ignored because the maximum number of deletions was
-   * already pending.
-   */
-  long droppedDeletionCount() {
-    return overflows;
   }
 
   /** Returns how many deletions were cancelled because the session reappeared. */
@@ -95,7 +86,6 @@ final class PoundPendingDeletions {
       return true;
     }
     if (pending.size() >= capacity) {
-      overflows++;
       return false;
     }
     pending.put(key, new PendingDeletion(dueMs));

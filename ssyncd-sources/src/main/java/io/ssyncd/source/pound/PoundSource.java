@@ -60,15 +60,11 @@ public final class PoundSource implements SessionSource {
   private PoundKeyScheme publishedKeyScheme = new PoundKeyScheme.PositionBasedKeyScheme();
   private final PoundDeletionPolicy deletes;
   private @Nullable Intake intake;
-  private @Nullable Intake lastIntake;
-  private boolean skippingExistingSessions;
   private PublisherState state = PublisherState.STOPPED;
   private long runId;
-  private long publishedCount;
   private long throttledCount;
   private long overflows;
   private long expired;
-  private long notAdopted;
   private long unknownServiceCount;
 
   /**
@@ -110,14 +106,9 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  /**
-   * Returns whether a standby may replicate the sessions that clients use on its own Pound. Returns
-   * false with the setting {@code http.adopt = never}, which restricts replication to client
-   * activity on the leader.
-   */
   @Override
   public boolean canReportLocalChangesAsFollower() {
-    return config.adopt() != Adopt.NEVER;
+    return true;
   }
 
   @Override
@@ -351,11 +342,6 @@ public final class PoundSource implements SessionSource {
         }
       }
     }
-    synchronized (lock) {
-      if (isPublishingRunActive(run)) {
-        onSessionComparisonFinished();
-      }
-    }
   }
 
   /**
@@ -497,13 +483,6 @@ public final class PoundSource implements SessionSource {
   }
 
   @Override
-  public long notAdopted() {
-    synchronized (lock) {
-      return intake == null ? 0 : notAdopted;
-    }
-  }
-
-  @Override
   public long traffic() {
     return link.frameHandler().sessionAddOrUpdateEventCount();
   }
@@ -528,17 +507,14 @@ public final class PoundSource implements SessionSource {
     }
   }
 
-  /** Returns the counters that are exported as metrics. */
+  /** Returns counters through which tests observe changes that are not replicated. */
   public SourceCounters counters() {
     synchronized (lock) {
       return new SourceCounters(
-          publishedCount,
           throttledCount,
           overflows,
           expired,
           delayedDeletes.size(),
-          config.maxSessions(),
-          delayedDeletes.droppedDeletionCount(),
           delayedDeletes.cancelledDeletionCount(),
           delayedDeletes.discardedDeletionCount());
     }
@@ -617,19 +593,10 @@ public final class PoundSource implements SessionSource {
   /**
    * Restarts or stops the publishing of session changes.
    *
-   * <p>An ingest queue that differs from the previous one means that this member has just become
-   * leader. The setting {@code http.adopt} then decides whether the sessions that Pound already
-   * holds are replicated.
-   *
    * @param ingestQueue the ingest queue to publish to, or null to stop
    */
   private void resetPublishing(@Nullable Intake ingestQueue) {
     runId++;
-    if (ingestQueue != null && ingestQueue != lastIntake) {
-      skippingExistingSessions = config.adopt() == Adopt.NEVER;
-      notAdopted = 0;
-      lastIntake = ingestQueue;
-    }
     intake = ingestQueue;
     state = ingestQueue == null ? PublisherState.STOPPED : PublisherState.WAITING;
     delayedDeletes.clear();
@@ -685,13 +652,7 @@ public final class PoundSource implements SessionSource {
   /**
    * Publishes a session from the local Pound if it is newer than the replicated version.
    *
-   * <p>These sessions are skipped until they next change:
-   *
-   * <ul>
-   *   <li>With the setting {@code http.adopt = never}, sessions that Pound already held when this
-   *       member became leader.
-   *   <li>Sessions that the cluster has already deleted.
-   * </ul>
+   * <p>A session that the cluster has already deleted is skipped until it next changes.
    *
    * @param replicatedVersion the replicated version, or null if there is none
    * @param deletedByCluster whether the cluster has deleted the session although Pound still holds
@@ -705,36 +666,11 @@ public final class PoundSource implements SessionSource {
     }
     boolean newer =
         replicatedVersion == null || now.lastAccessMs() > replicatedVersion.lastAccessMs();
-    if (!newer) {
+    if (!newer || now.equals(session.versionExcludedFromReplication())) {
       session.setLastSubmittedVersion(replicatedVersion);
     } else if (!link.farm().isExpired(now, config.clock())) {
-      publishUnlessExcluded(session, replicatedVersion);
-    }
-  }
-
-  private void publishUnlessExcluded(Mirrored session, @Nullable HttpSession replicatedVersion) {
-    if (skippingExistingSessions) {
-      session.setVersionExcludedFromReplication(session.session());
-      notAdopted++;
-    }
-    if (session.session().equals(session.versionExcludedFromReplication())) {
-      session.setLastSubmittedVersion(replicatedVersion);
-    } else {
       publishSession(session);
     }
-  }
-
-  /** Called after all of Pound's sessions have been compared with the replicated state. */
-  private void onSessionComparisonFinished() {
-    if (skippingExistingSessions && notAdopted > 0) {
-      log.warn(
-          "Farm {}: Pound already had {} sessions when this member became leader. Because"
-              + " http.adopt = never, each is replicated only when its client sends another"
-              + " request.",
-          config.farm(),
-          notAdopted);
-    }
-    skippingExistingSessions = false;
   }
 
   /**
@@ -914,7 +850,6 @@ public final class PoundSource implements SessionSource {
       return false;
     }
     if (intake.offer(mutation)) {
-      publishedCount++;
       return true;
     }
     overflows++;

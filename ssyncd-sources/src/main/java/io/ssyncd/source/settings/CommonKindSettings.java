@@ -39,11 +39,13 @@ public final class CommonKindSettings {
     group.add(
         MAX_ENTRIES,
         "Sets the maximum number of %s %s in the cluster. %s".formatted(store, records, excess));
-    group.add(
-        STANDBY_SYNC,
-        "Chooses when a follower writes replicated %s to its %s:".formatted(records, target)
-            + " as they arrive (continuous), or after the member is elected leader"
-            + " (on-promotion).");
+    if (kind != Kind.HAPROXY) {
+      group.add(
+          STANDBY_SYNC,
+          "Chooses when a follower writes replicated %s to its %s:".formatted(records, target)
+              + " as they arrive (continuous), or after the member is elected leader"
+              + " (on-promotion).");
+    }
     String pause =
         kind.isWrittenOnCommit()
             ? "%s that it writes to its %s.".formatted(records, target)

@@ -48,7 +48,6 @@ class FarmConfigAgainstSimulatorTest {
 
       assertAgreement(config, farm);
       assertAgreement(config, PoundCfgReader.read(file));
-      assertThat(config.unknownDirectives()).isEmpty();
     }
   }
 

@@ -58,7 +58,6 @@ class FarmConfigTest {
               2 "empty" URL PT1M
             2 127.0.0.1:18184
             """);
-    assertThat(shop().unknownDirectives()).isEmpty();
   }
 
   /**
@@ -320,7 +319,7 @@ class FarmConfigTest {
   }
 
   @Test
-  void unknownDirectivesAreSkippedAndListed() throws Exception {
+  void unknownDirectivesAreSkipped() throws Exception {
     String text =
         "Frobnicate 1\nListenHTTP\nAddress 10.0.0.1\nPort 80\nshine \"End\"\nService\nEnd\nEnd\n";
     Path file = file("new.cfg", text);
@@ -328,10 +327,6 @@ class FarmConfigTest {
     FarmConfig config = FarmConfig.read(file);
 
     assertThat(config.listeners().get(0).services()).hasSize(1);
-    assertThat(config.unknownDirectives())
-        .containsExactly(file + ":1: Frobnicate", file + ":5: shine");
-    Path many = file("many.cfg", "x\n".repeat(100));
-    assertThat(FarmConfig.read(many).unknownDirectives()).hasSize(FarmConfig.MAX_UNKNOWN);
   }
 
   @Test

@@ -22,7 +22,7 @@ class LoadedPoundConfigTrackerTest {
 
   @TempDir Path directory;
   private final Instant start = Instant.now().minusSeconds(30);
-  private final Peer pound = new Peer(new PeerProcess(0, 1), 0, start.toEpochMilli());
+  private final Peer pound = new Peer(new PeerProcess(0, 1), start.toEpochMilli());
   private Path cfg = Path.of("");
 
   @BeforeEach
@@ -83,8 +83,8 @@ class LoadedPoundConfigTrackerTest {
       LoadedPoundConfigTracker read = new LoadedPoundConfigTracker(Optional.empty());
       read.onPoundConfigRead(farm);
 
-      assertThat(read.configLoadedBy(new Peer(worker, 0, changedMs - 50))).isNull();
-      assertThat(read.configLoadedBy(new Peer(worker, 0, changedMs))).isSameAs(farm);
+      assertThat(read.configLoadedBy(new Peer(worker, changedMs - 50))).isNull();
+      assertThat(read.configLoadedBy(new Peer(worker, changedMs))).isSameAs(farm);
     } finally {
       monitor.getOutputStream().close();
       monitor.waitFor();

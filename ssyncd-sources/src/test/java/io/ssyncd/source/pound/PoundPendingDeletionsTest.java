@@ -74,7 +74,6 @@ class PoundPendingDeletionsTest {
     assertThat(held.addUnlessFull(key(0, "c"), 0L, 1)).isTrue();
     assertThat(held.addUnlessFull(key(0, "d"), 0L, 1)).isFalse();
     assertThat(held.addUnlessFull(key(0, "a"), 0L, 1)).isTrue();
-    assertThat(held.droppedDeletionCount()).isEqualTo(1);
     assertThat(held.size()).isEqualTo(3);
   }
 

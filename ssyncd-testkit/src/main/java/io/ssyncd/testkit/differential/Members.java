@@ -43,10 +43,7 @@ final class Members implements AutoCloseable {
    */
   Members(Path directory, List<String> haproxySections, boolean active, boolean busyHost) {
     Path tls = createCertificates(directory);
-    ClusterSpec spec =
-        ClusterSpec.inDirectory(directory)
-            .useProductionElectionTimeout()
-            .addConfigLine("cluster.durability = fsync");
+    ClusterSpec spec = ClusterSpec.inDirectory(directory).useProductionElectionTimeout();
     if (!active) {
       spec.addConfigLine("promotion.gate = strict");
     }

@@ -144,7 +144,6 @@ public final class ReleaseTestbed implements AutoCloseable {
             // starts to replicate local changes. It waits for those writes only until
             // promotion.deadline. Allow 60 s, so that the writes always finish in time.
             .addConfigLine("promotion.deadline = 60 s")
-            .addConfigLine("cluster.durability = fsync")
             .addFarm(FARM, "2x%1$d,3x%1$d".formatted(RECORD_LIFETIME.toSeconds()));
     // File sets, shared directories and datasets need TLS. Other tests leave TLS off, so that the
     // plain-text transport is covered too.

@@ -12,18 +12,19 @@ import org.junit.jupiter.api.Test;
 
 /**
  * Scripts and alert rules still find the names that a release documented. Additions are allowed. A
- * warning code may go if the upgrade steps name it.
+ * name may go if the upgrade steps name it.
  */
 class ReleasedNamesTest {
   @Test
-  void keepsTheNamesOf130ExceptWarningCodesThatTheUpgradeStepsName() throws Exception {
+  void keepsTheNamesOf130ExceptThoseThatTheUpgradeStepsName() throws Exception {
     List<String> released = Files.readAllLines(ReleasedDataArchive.resource("1.3.0", "names.txt"));
     Set<String> current = DocumentedNames.read(Path.of("../docs/reference"));
 
-    UpgradeSteps.read().names().forEach(name -> current.add("warning " + name));
+    var removed = UpgradeSteps.read().names();
     assertThat(released)
         .isNotEmpty()
         .filteredOn(name -> !current.contains(name))
+        .filteredOn(name -> !removed.contains(name.substring(name.lastIndexOf(' ') + 1)))
         .as("names of 1.3.0 that neither docs/reference nor the upgrade steps list")
         .isEmpty();
   }

@@ -50,7 +50,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p>Every write that had reached both replicas must still be in the live set, and so must all
  * writes of a round with only planned handovers. The test needs root, runs with an election timeout
- * of 1 s and {@code cluster.durability = os}, and simulates no power loss.
+ * of 1 s, and simulates no power loss.
  */
 @Tag("datasets")
 @ExtendWith(ShowsLogsOnFailure.class)

@@ -23,7 +23,7 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
 
   @Test
   @Tag("failover")
-  void deposedLeaderCommitsNoStaleSessionsAfterResuming() {
+  void deposedLeaderForwardsItsSessionsAfterResuming() {
     runRounds(1);
   }
 
@@ -34,7 +34,7 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
   @Test
   @Tag("soak")
   @Timeout(value = 2, unit = TimeUnit.HOURS)
-  void repeatedlySuspendedLeaderCommitsNoStaleSessions() {
+  void repeatedlySuspendedLeaderForwardsItsSessions() {
     runRounds(Integer.getInteger("ssyncd.rounds", 50));
   }
 
@@ -67,11 +67,11 @@ class SuspendedLeaderTest extends LoadedClusterFixture {
     cluster.await(
         "the old leader follows",
         () -> oldLeader.status().filter(s -> s.path("role").asText().equals("follower")));
+    cluster.awaitThat(
+        "the successor has committed the sessions of the old leader's Pound",
+        () -> acknowledged.countKeysWithPrefix(stale) == STALE);
 
     assertThat(RecoveryAssertions.assertRecovered(cluster, acknowledged, clients)).isIn(followers);
-    assertThat(acknowledged.countKeysWithPrefix(stale))
-        .as("sessions ingested by a deposed leader")
-        .isZero();
     // Standby sync adds the new leader's sessions to the deposed leader's Pound, but must not
     // change the existing sessions.
     assertThat(oldLeader.pound("f1").sessions()).containsAll(oldLeaderSessions);

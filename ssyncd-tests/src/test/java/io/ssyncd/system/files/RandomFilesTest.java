@@ -45,8 +45,7 @@ import org.slf4j.LoggerFactory;
  * the faults, but not the timing of the daemons. The set has default settings, except that {@code
  * settle} is 200 ms.
  *
- * <p>The test needs root, and runs with an election timeout of 1 s and {@code cluster.durability =
- * os}. It checks:
+ * <p>The test needs root, and runs with an election timeout of 1 s. It checks:
  *
  * <ol>
  *   <li>No user's last edit of a file is lost. The test accepts three outcomes for an edit: it is

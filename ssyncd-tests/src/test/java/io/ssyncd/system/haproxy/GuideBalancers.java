@@ -69,7 +69,6 @@ final class GuideBalancers implements AutoCloseable {
             .onHosts(network.hosts().subList(0, COUNT))
             .enableTls()
             .useProductionElectionTimeout()
-            .addConfigLine("cluster.durability = fsync")
             .addConfigLine("promotion.gate = strict");
     KeepalivedExample.configureDaemonsToMonitorVip(spec);
     for (String line : configLines) {

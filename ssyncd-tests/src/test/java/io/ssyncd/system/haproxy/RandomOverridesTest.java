@@ -90,7 +90,6 @@ class RandomOverridesTest {
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .useProductionElectionTimeout()
-            .addConfigLine("cluster.durability = fsync")
             .addConfigLine("haproxy.server-states = [\"*\"]")
             .addConfigLine("haproxy.maps = [\"*.map\", \"*.acl\"]");
     cluster = new HaproxyCluster(spec, "");

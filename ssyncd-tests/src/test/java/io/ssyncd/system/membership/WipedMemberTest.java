@@ -75,10 +75,7 @@ class WipedMemberTest {
   @Test
   void memberThatLostOnlyItsLogRefusesToStartAndPrintsRecoverySteps() throws IOException {
     try (DaemonCluster cluster =
-        ClusterSpec.inDirectory(dir)
-            .addConfigLine("cluster.durability = fsync")
-            .addFarm("f1", Farms.ONE_SERVICE)
-            .build()) {
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SOME);
       cluster.awaitSessionCount("f1", SOME);
@@ -107,10 +104,7 @@ class WipedMemberTest {
   @Test
   void wipedMemberCatchesUpAndCountsTowardsQuorumAgain() {
     try (DaemonCluster cluster =
-        ClusterSpec.inDirectory(dir)
-            .addConfigLine("cluster.durability = fsync")
-            .addFarm("f1", Farms.ONE_SERVICE)
-            .build()) {
+        ClusterSpec.inDirectory(dir).addFarm("f1", Farms.ONE_SERVICE).build()) {
       TestClusterMember leader = cluster.startPounds().start().awaitLeader();
       leader.pound("f1").simulateClientRequests("client-", SOME);
       cluster.awaitSessionCount("f1", SOME);

@@ -54,7 +54,6 @@ class FollowerSnapshotInstallTest {
     log.info("seed {}", SEED);
     cluster =
         ClusterSpec.inDirectory(dir)
-            .addConfigLine("cluster.durability = fsync")
             .setEnvironmentVariable("SSYNCD_JAVA_OPTS", SMALL_FILES)
             .addFarm("f1", Farms.LONG_TTL)
             .build();

@@ -50,7 +50,6 @@ class SlowFlushesTest {
     try (DaemonCluster cluster =
         ClusterSpec.inDirectory(dir)
             .useProductionElectionTimeout()
-            .addConfigLine("cluster.durability = fsync")
             .addFarm("f1", Farms.THREE_SERVICES)
             .setEnvironmentVariable("LD_PRELOAD", compileLibrary().toString())
             .setEnvironmentVariable("FLUSH_DELAY_FILE", delay.toString())

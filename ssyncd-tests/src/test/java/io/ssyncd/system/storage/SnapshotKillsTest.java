@@ -45,11 +45,7 @@ class SnapshotKillsTest {
   @BeforeAll
   static void start() {
     log.info("seed {}", SEED);
-    cluster =
-        ClusterSpec.inDirectory(dir)
-            .addConfigLine("cluster.durability = fsync")
-            .addFarm("f1", Farms.LONG_TTL)
-            .build();
+    cluster = ClusterSpec.inDirectory(dir).addFarm("f1", Farms.LONG_TTL).build();
     TestClusterMember leader = cluster.startPounds().start().awaitLeader();
     for (int held = 10_000; held <= SESSIONS; held += 10_000) {
       leader.pound("f1").simulateClientRequests("upto-" + held + "-", 10_000);

@@ -123,7 +123,7 @@ class FailingHolderTest {
   @Test
   void lastDaemonWithoutStandbySyncRestoresAndPrecedesAStandbyWithoutOne() throws Exception {
     Machine last = standbys.get(1);
-    last.shell("echo 'ssyncd.haproxy.materialise = on-promotion' >>/etc/ssyncd/ssyncd.conf");
+    last.shell("echo 'ssyncd.haproxy.materialise-interval = 1 h' >>/etc/ssyncd/ssyncd.conf");
     ExternalCommand.run(last.enter(distribution.ssyncdctlPath().toString(), "reload"))
         .assertSuccess();
     site.daemons.get(standbys.get(0).index).kill();

@@ -75,13 +75,6 @@ final class ClusterSection {
           timer("heartbeat", timers -> timers.heartbeat, ofMillis(10), ofSeconds(20)),
           "Sets the interval between the leader's heartbeats. It must be at most half of"
               + " cluster.election-timeout.");
-  private static final Setting<Durability> DURABILITY =
-      SETTINGS.add(
-          Setting.word("durability", Durability.FSYNC),
-          "Controls when a member acknowledges a log entry. With the value fsync, the member waits"
-              + " until the entry is on disk. With the value os, the member does not wait for the"
-              + " disk. The value os is faster than fsync, but a power failure or kernel crash can"
-              + " lose the latest entries.");
   static final Setting<Long> MIN_FREE =
       SETTINGS.add(
           ConfigSection.size("min-free", AtomixTuning.DEFAULT_MIN_FREE_BYTES, 1L << 20, 1L << 40),
@@ -163,7 +156,6 @@ final class ClusterSection {
                   + " one of them, or replace both with cluster.timers = short")
               .formatted(heartbeat.toMillis(), election.toMillis()));
     }
-    Durability durability = DURABILITY.read(cluster);
     // The caller uses this value. Reading it here keeps it from being reported as unknown.
     MIN_FREE.read(cluster);
     List<AddressRange> allow = ALLOW.read(cluster);
@@ -193,7 +185,13 @@ final class ClusterSection {
     }
     LogConfig base =
         new LogConfig(
-                memberName, dataDir.resolve("log"), name, members, election, heartbeat, durability)
+                memberName,
+                dataDir.resolve("log"),
+                name,
+                members,
+                election,
+                heartbeat,
+                Durability.FSYNC)
             .withAllow(allow);
     LogConfig plain = listen.map(base::withListen).orElse(base);
     return Optional.of(tls.map(plain::withTls).or(() -> key.map(plain::withKey)).orElse(plain));

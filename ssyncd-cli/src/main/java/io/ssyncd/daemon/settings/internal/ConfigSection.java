@@ -272,6 +272,13 @@ final class ConfigSection implements KindSettings {
     return fallback;
   }
 
+  /** Returns the words of a key that has no effect, so it is not among the effective values. */
+  Optional<List<String>> readRemoved(String key) {
+    Optional<List<String>> words = has(key) ? Optional.of(readOneOrMany(key)) : Optional.empty();
+    values.remove(fullKeyPath(key));
+    return words;
+  }
+
   /** Returns the key's full path without the prefix {@code ssyncd}. */
   String qualifiedName(String key) {
     return fullKeyPath(key).replaceFirst("^ssyncd\\.", "");

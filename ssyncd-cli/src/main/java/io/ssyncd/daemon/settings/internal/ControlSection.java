@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.settings.internal;
 
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.settings.Reload;
 import io.ssyncd.source.settings.Setting;
@@ -9,7 +10,6 @@ import java.io.IOException;
 import java.nio.file.FileSystems;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
-import java.util.EnumSet;
 import java.util.Optional;
 import java.util.Set;
 
@@ -77,20 +77,11 @@ final class ControlSection {
   }
 
   private static Set<PosixFilePermission> parseMode(KindSettings control, String key, String mode) {
-    Set<PosixFilePermission> permissions = EnumSet.noneOf(PosixFilePermission.class);
     if (mode.matches("0?[0-7]{3}")) {
-      int bits = Integer.parseInt(mode, 8);
-      // The PosixFilePermission constants are declared in order from owner-read (0400) down to
-      // others-execute (0001).
-      for (PosixFilePermission permission : PosixFilePermission.values()) {
-        if ((bits & (0400 >> permission.ordinal())) != 0) {
-          permissions.add(permission);
-        }
-      }
-    } else {
-      control.wrong(key, "must be three octal digits such as \"0660\", not \"" + mode + "\"");
+      return OwnFiles.permissionsOf(Integer.parseInt(mode, 8));
     }
-    return permissions;
+    control.wrong(key, "must be three octal digits such as \"0660\", not \"" + mode + "\"");
+    return Set.of();
   }
 
   private static Optional<String> readGroup(KindSettings control, String key) {

@@ -3,14 +3,12 @@ package io.ssyncd.daemon.settings.internal;
 import static java.time.Duration.ofHours;
 import static java.time.Duration.ofMillis;
 
-import io.ssyncd.daemon.settings.RecordKinds;
 import io.ssyncd.log.net.IpLiterals;
 import io.ssyncd.node.NodeConfig.Following;
 import io.ssyncd.node.NodeConfig.Gate;
 import io.ssyncd.node.NodeConfig.Probes;
 import io.ssyncd.node.NodeConfig.Promotion;
 import io.ssyncd.node.vrrp.MasterMarker;
-import io.ssyncd.session.Kind;
 import io.ssyncd.source.KindSettings;
 import io.ssyncd.source.settings.Setting;
 import io.ssyncd.source.settings.SettingGroup;
@@ -18,25 +16,13 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 
-/**
- * Reads the configuration section {@code promotion}. The section selects the types of records that
- * a new leader writes to its Pound and kernel. It also configures how ssyncd coordinates with
- * keepalived.
- */
+/** Reads the section {@code promotion}, which configures how ssyncd works with keepalived. */
 final class PromotionSection {
   static final SettingGroup SETTINGS = new SettingGroup("promotion");
 
-  private static final Setting<List<Kind>> WRITE =
-      SETTINGS.add(
-          Setting.of(
-              "write", "list", String.join(", ", RecordKinds.names()), PromotionSection::readKinds),
-          "Lists the kinds of replicated sessions that a new leader writes to its proxies or"
-              + " kernel: http (Pound), recent (xt_recent), nft (nftables) and haproxy. The leader"
-              + " writes them in the listed order, before it starts to replicate its own changes.");
   private static final Setting<List<InetAddress>> VIP =
       SETTINGS.add(
           Setting.list("vip").map(PromotionSection::parseAddresses),
@@ -106,7 +92,6 @@ final class PromotionSection {
   private PromotionSection() {}
 
   static Promotion read(ConfigSection promotion) {
-    List<Kind> write = WRITE.read(promotion);
     List<InetAddress> vip = VIP.read(promotion);
     List<InetAddress> floatingIp = FLOATING_IP.read(promotion);
     Optional<Path> trackFile = TRACK_FILE.read(promotion);
@@ -123,7 +108,6 @@ final class PromotionSection {
     boolean checksKeepalived = CHECK_KEEPALIVED.read(promotion);
     promotion.reportUnknownKeys();
     return new Promotion(
-        write,
         floatingIp.isEmpty() ? vip : List.of(MasterMarker.ADDRESS),
         trackFile,
         deadline,
@@ -131,25 +115,6 @@ final class PromotionSection {
         following,
         probes,
         checksKeepalived);
-  }
-
-  /** Computes the default on each call, because a plug-in can add a kind. */
-  private static List<Kind> readKinds(KindSettings promotion, String key) {
-    List<Kind> kinds = List.copyOf(RecordKinds.readersByKind().keySet());
-    List<String> words = RecordKinds.names();
-    List<Kind> write = new ArrayList<>();
-    for (String word : promotion.strings(key, words)) {
-      if (words.contains(word)) {
-        write.add(kinds.get(words.indexOf(word)));
-      } else {
-        promotion.wrong(
-            key, "may list only " + String.join(", ", words) + ", not \"" + word + "\"");
-      }
-    }
-    if (write.contains(Kind.HAPROXY)) {
-      Arrays.stream(Kind.values()).filter(Kind::isOverride).forEach(write::add);
-    }
-    return write;
   }
 
   /** Parses IP addresses without a DNS lookup, and reports the invalid ones under the key. */

@@ -66,7 +66,7 @@ record RecordKindSection(
     return new RecordKindSection(
         feeds,
         readMaxRecords(kind, section),
-        CommonKindSettings.STANDBY_SYNC.read(section),
+        kind == Kind.HAPROXY || CommonKindSettings.STANDBY_SYNC.read(section),
         standbySyncOverrides,
         CommonKindSettings.standbySyncInterval(kind).read(section));
   }

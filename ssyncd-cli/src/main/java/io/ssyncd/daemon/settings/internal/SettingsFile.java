@@ -149,6 +149,7 @@ public final class SettingsFile {
   }
 
   private Settings readSettings(ConfigSection ssyncd) {
+    RemovedSettings.checkSingleValues(ssyncd);
     String node = NODE.read(ssyncd);
     Path dataDir = DATA_DIR.read(ssyncd);
     Settings.Control control = ControlSection.read(ssyncd.section("control"));
@@ -177,6 +178,8 @@ public final class SettingsFile {
     Duration commitInterval = ClusterSection.COMMIT_INTERVAL.read(cluster);
     Duration clockLimit = ClusterSection.CLOCK_LIMIT.read(cluster);
     Optional<LogConfig> log = ClusterSection.read(ssyncd, node, dataDir, warnings);
+    List<Feed> feeds = kinds.values().stream().flatMap(kind -> kind.feeds().stream()).toList();
+    RemovedSettings.checkRestoredKinds(ssyncd.section("promotion"), feeds);
     Promotion promotion = PromotionSection.read(ssyncd.section("promotion"));
     ConfigSection follower = ssyncd.section("follower");
     int cpuPercent = CPU_PERCENT.read(follower);
@@ -234,7 +237,7 @@ public final class SettingsFile {
         new NodeConfig(
             dataDir,
             logConfig,
-            kinds.values().stream().flatMap(kind -> kind.feeds().stream()).toList(),
+            feeds,
             promotion,
             Limits.of(extractSettingPerRecordKind(kinds, RecordKindSection::maxRecords)),
             digestEvery,
@@ -286,9 +289,6 @@ public final class SettingsFile {
   private void checkActiveActive(ConfigSection section, SortedMap<Kind, RecordKindSection> kinds) {
     RecordKindSection haproxy = Objects.requireNonNull(kinds.get(Kind.HAPROXY));
     String reason = " with mode = active-active, because every balancer needs new entries at once";
-    if (!haproxy.continuousStandbySync()) {
-      CommonKindSettings.STANDBY_SYNC.reject(section, "must be continuous" + reason);
-    }
     if (!haproxy.standbySyncInterval().isZero()) {
       CommonKindSettings.standbySyncInterval(Kind.HAPROXY).reject(section, "must be 0" + reason);
     }

@@ -64,7 +64,7 @@ class StatusPageDataTest {
                 null, "1.3.0", 5)),
         new AddressStatus(null, null, "unwatched", new TreeMap<>(), 0, 0, 0, null, null),
         sessions,
-        List.of(new FeedStatus(Feed.farm("shop"), true, true, true, 0, 0, 0, List.of(), sink)),
+        List.of(new FeedStatus(Feed.farm("shop"), true, true, true, 0, 0, List.of(), sink)),
         List.of(),
         List.of(warnings),
         List.of(),

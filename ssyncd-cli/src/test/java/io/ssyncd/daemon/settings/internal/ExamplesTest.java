@@ -109,7 +109,6 @@ class ExamplesTest {
   @ParameterizedTest
   @CsvSource({
     "mode = active, must be active-standby or active-active",
-    "materialise = on-promotion, must be continuous",
     "materialise-interval = 1s, must be 0",
     "summed-tables = [rates.others], must list NAME only"
   })

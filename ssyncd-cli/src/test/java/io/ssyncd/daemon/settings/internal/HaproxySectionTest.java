@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.haproxy.HaproxyEndpoints;
-import io.ssyncd.session.Kind;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -29,7 +28,6 @@ class HaproxySectionTest {
     Settings settings = parse("peer = \"" + peer + "\"");
 
     assertThat(settings.kind(HaproxyEndpoints.class).objections()).hasSize(warnings);
-    assertThat(settings.node().promotion().write()).contains(Kind.HAPROXY);
   }
 
   @ParameterizedTest

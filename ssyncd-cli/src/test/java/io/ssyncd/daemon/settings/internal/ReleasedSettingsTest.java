@@ -22,7 +22,6 @@ import io.ssyncd.sink.nft.NftEndpoints;
 import io.ssyncd.sink.pound.PoundEndpoints;
 import io.ssyncd.sink.recent.RecentEndpoints;
 import io.ssyncd.source.nft.NftConfig;
-import io.ssyncd.source.pound.Adopt;
 import io.ssyncd.source.pound.PoundLinkConfig;
 import io.ssyncd.source.pound.PoundctlTool;
 import io.ssyncd.source.recent.Conntrack;
@@ -127,11 +126,6 @@ class ReleasedSettingsTest {
       if (values.contains("follower.cpu-percent = 10, and no limit for HAProxy")) {
         values.add("follower.cpu-percent = 10");
       }
-      // The default of promotion.write is all kinds. A file of 1.0.0 cannot use haproxy, because it
-      // selects no stick table, so the longer list has the same effect there.
-      if (values.contains("promotion.write = [http, recent, nft, haproxy]")) {
-        values.add("promotion.write = [http, recent, nft]");
-      }
       List<String> recorded =
           new ArrayList<>(Files.readAllLines(ReleasedConfigs.valuesFile(config)));
       recorded.removeIf(configs::isExcused);
@@ -211,7 +205,6 @@ class ReleasedSettingsTest {
   void readsFailoverAndKeepalivedSettings(String release) throws Exception {
     Settings settings = read(release);
     NodeConfig.Promotion promotion = settings.node().promotion();
-    assertThat(promotion.write()).containsExactly(Kind.RECENT, Kind.HTTP);
     assertThat(promotion.vip()).containsExactly(InetAddress.getByName("10.0.0.100"));
     assertThat(promotion.trackFile()).contains(Path.of("/run/ssyncd/ready"));
     assertThat(promotion.deadline()).isEqualTo(Duration.ofSeconds(11));
@@ -313,7 +306,7 @@ class ReleasedSettingsTest {
   void readsStickTableSettings(String release) throws Exception {
     NodeConfig node = read(release).node();
     assertThat(node.limits().others()).containsEntry(Kind.HAPROXY, 34_567);
-    assertThat(node.materialise().keeps(STICK_TABLES)).isFalse();
+    assertThat(node.materialise().keeps(STICK_TABLES)).isTrue();
     assertThat(node.materialise().pauses()).containsEntry(Kind.HAPROXY, Duration.ofSeconds(4));
   }
 
@@ -376,13 +369,10 @@ class ReleasedSettingsTest {
     assertThat(settings.metrics()).isEmpty();
     assertThat(settings.node().log().tls()).isEmpty();
     assertThat(settings.node().log().key()).isPresent();
-    assertThat(settings.node().log().durability()).isEqualTo(Durability.OS);
-    assertThat(settings.node().promotion().write()).containsExactly(Kind.NFT, Kind.HTTP);
     assertThat(settings.node().materialise().keeps(Feed.RECENT)).isFalse();
     PoundEndpoints pounds = settings.kind(PoundEndpoints.class);
     assertThat(pounds.configuration("other")).contains(Path.of("/srv/pound/other.cfg"));
     assertThat(pounds.link("api").socketDirectory()).isEqualTo(Path.of("/run/pound"));
-    assertThat(pounds.link("api").adopt()).isEqualTo(Adopt.NEVER);
     assertThat(pounds.tools().get("api").timeout()).isEqualTo(Duration.ofSeconds(9));
     RecentConfig tables = settings.kind(RecentEndpoints.class).config();
     assertThat(tables.procDir()).isEqualTo(Path.of("/srv/proc/xt_recent"));

@@ -98,16 +98,15 @@ class SettingCatalogTest {
     assertThat(setting("node").describeTypeAndDefault()).isEqualTo("Text; required.");
     assertThat(setting("cluster.election-timeout").describeTypeAndDefault())
         .isEqualTo("Duration, 100 ms to 1 min; default 500 ms.");
-    assertThat(setting("cluster.durability").describeTypeAndDefault())
-        .isEqualTo("One of fsync, os; default fsync.");
+    assertThat(setting("http.materialise").describeTypeAndDefault())
+        .isEqualTo("One of continuous, on-promotion; default continuous.");
     assertThat(setting("cluster.min-free").describeTypeAndDefault())
         .isEqualTo("Size, 1 MiB to 1048576 MiB; default 160 MiB.");
     assertThat(setting("http.max-sessions").describeTypeAndDefault())
         .isEqualTo("Number, 1 to 50000000; default 2000000.");
     assertThat(setting("recent.enabled").describeTypeAndDefault())
         .isEqualTo("True or false; default false.");
-    assertThat(setting("promotion.write").describeTypeAndDefault())
-        .isEqualTo("List; default http, recent, nft, haproxy.");
+    assertThat(setting("haproxy.tables").describeTypeAndDefault()).isEqualTo("List; default *.");
     assertThat(setting("control.socket").describeTypeAndDefault())
         .isEqualTo("Path; default /run/ssyncd/ssyncd.sock.");
     assertThat(setting("cluster.members.NAME.address").required()).isTrue();

@@ -16,7 +16,6 @@ import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.sink.pound.PoundEndpoints;
 import io.ssyncd.sink.recent.RecentEndpoints;
-import io.ssyncd.source.pound.Adopt;
 import io.ssyncd.source.pound.PoundctlTool;
 import io.ssyncd.source.pound.Thinning;
 import io.ssyncd.source.recent.Conntrack;
@@ -60,9 +59,6 @@ class SettingsFileTest {
     assertThat(settings.node().log().electionTimeout()).isEqualTo(Duration.ofMillis(500));
     assertThat(settings.node().log().heartbeat()).isEqualTo(Duration.ofMillis(100));
     assertThat(settings.node().log().durability()).isEqualTo(Durability.FSYNC);
-    assertThat(settings.node().promotion().write())
-        .containsExactly(
-            Kind.HTTP, Kind.RECENT, Kind.NFT, Kind.HAPROXY, Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP);
     assertThat(settings.node().promotion().deadline()).isEqualTo(Duration.ofSeconds(10));
     assertThat(settings.node().clockLimit()).isEqualTo(Duration.ofSeconds(1));
     assertThat(recent(settings).conntrack()).isEqualTo(Conntrack.AUTO);
@@ -74,7 +70,6 @@ class SettingsFileTest {
     assertThat(pound.link("f1").socketDirectory()).isEqualTo(Path.of("/tmp"));
     assertThat(pound.configuration("f1")).contains(Path.of("/etc/pound/f1.cfg"));
     assertThat(pound.link("f1").thinning()).isEqualTo(Thinning.DEFAULT);
-    assertThat(pound.link("f1").adopt()).isEqualTo(Adopt.NEWER);
     assertThat(pound.tools()).isEmpty();
     assertThat(settings.metrics().map(at -> at.getPort())).contains(7780);
     assertThat(settings.node().feeds()).isEmpty();
@@ -121,18 +116,17 @@ class SettingsFileTest {
                     }
                     election-timeout = 1 s
                     heartbeat = 50 ms
-                    durability = os
                     clock-limit = 250 ms
                     allow = ["10.0.0.0/24", "2001:db8::/64"]
                     tls { enabled = false }
                   }
-                  http   { socket-dir = /tmp, adopt = never, farms { f1 { config = /etc/pound/f1.cfg
+                  http   { socket-dir = /tmp, farms { f1 { config = /etc/pound/f1.cfg
                            poundctl { program = /usr/sbin/poundctl, socket = /run/pound/f1.ctl
                                       timeout = 3 s } }, f2 {} } }
                   recent { enabled = true, tables = ["_web_*"], interval = 100 ms
                            conntrack = /opt/bin/conntrack
                            policies { "_web_*" { seconds = 120, hits = replay } } }
-                  promotion { write = [recent], vip = ["10.0.0.9"], track-file = /run/x/ready
+                  promotion { vip = ["10.0.0.9"], track-file = /run/x/ready
                               deadline = 5 s, gate = strict, notify-fifo = /run/x/fifo
                               instances = [VI_1], follow-vip = true, hold-down = 9 s }
                   metrics { listen = off }
@@ -158,7 +152,6 @@ class SettingsFileTest {
                     Path.of("/usr/sbin/poundctl"),
                     Path.of("/run/pound/f1.ctl"),
                     Duration.ofSeconds(3))));
-    assertThat(pound.link("f2").adopt()).isEqualTo(Adopt.NEVER);
     assertThat(recent(settings).policies())
         .containsExactly(
             new TablePolicy(
@@ -182,8 +175,6 @@ class SettingsFileTest {
         "election-timeout = soon | :7: ssyncd.cluster.election-timeout",
         "heartbeat = 400 ms | :7: ssyncd.cluster.heartbeat must be at most half",
         "hartbeat = 1 ms | :7: ssyncd.cluster.hartbeat is unknown; did you mean heartbeat?",
-        "durability = maybe | :7: ssyncd.cluster.durability must be one of [fsync, os], not"
-            + " \"maybe\"",
         "members { lb2 { adress = x } } | ssyncd.cluster.members.lb2.address is missing",
         "members { lb2 { address = x } } | :7: ssyncd.cluster.members.lb2.address must be"
             + " HOST:PORT",
@@ -238,7 +229,6 @@ class SettingsFileTest {
         "http { farms { \"a/b\" {} } } | :7: ssyncd.http.farms.\"a/b\" is not a valid farm",
         "http { farms { abcdefghijklmnopqrstuvwxyz0 {} } } | 1 to 26 bytes, but has 27",
         "http { farms { f1 { confg = x } } } | :7: ssyncd.http.farms.f1.confg is unknown",
-        "http { adopt = always } | :7: ssyncd.http.adopt must be one of [newer, never]",
         "http { farms { f1 { poundctl { program = /x } } } } | f1.poundctl.socket is missing",
         "http { farms { f1 { poundctl { program = \"poundctl -X\", socket = /s } } } } |"
             + " f1.poundctl.program must be an absolute path, not poundctl -X",
@@ -255,7 +245,6 @@ class SettingsFileTest {
         "http { thinning = 5 s } | :7: ssyncd.http.thinning must be a section",
         "recent { interval = 1 ms } | :7: ssyncd.recent.interval must be between 10 ms and",
         "recent { conntrack = on } | :7: ssyncd.recent.conntrack must be auto, off, or",
-        "promotion { write = [pound] } | :7: ssyncd.promotion.write may list only http, recent",
         "promotion { vip = [\"example.org\"] } | :7: ssyncd.promotion.vip must be a list of IP"
             + " addresses",
         "promotion { follow-vip = true } | :7: ssyncd.promotion.follow-vip requires promotion.vip",

@@ -104,7 +104,7 @@ public final class RaftLogVerifier {
               + CorruptLogRecoveryAdvice.formatRecoverySteps(directory));
     }
     log.warn(
-        "{}. This member starts anyway, because with cluster.durability = os a power failure can"
+        "{}. This member starts anyway, because it does not sync its log, and a power failure can"
             + " lose the latest log entries.",
         problem);
     acks.lowerAcknowledgedIndex(scan.lastIndex());

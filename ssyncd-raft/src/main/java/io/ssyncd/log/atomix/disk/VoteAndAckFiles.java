@@ -1,13 +1,12 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.LogRefusedException;
+import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.log.io.DiskErrors;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The files that store this member's votes and acknowledgements across restarts.
@@ -17,7 +16,6 @@ import org.slf4j.LoggerFactory;
  */
 public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
     implements AutoCloseable {
-  private static final Logger log = LoggerFactory.getLogger(VoteAndAckFiles.class);
 
   /**
    * Opens both files, and creates them if the directory has no Raft log yet.
@@ -31,7 +29,7 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
     try {
       return new VoteAndAckFiles(votes, AcknowledgedIndexFile.open(directory));
     } catch (LogRefusedException e) {
-      closeQuietly(votes);
+      OwnFiles.closeQuietly(votes);
       throw e;
     }
   }
@@ -66,15 +64,7 @@ public record VoteAndAckFiles(VoteLedger votes, AcknowledgedIndexFile acks)
 
   @Override
   public void close() {
-    closeQuietly(votes);
-    closeQuietly(acks);
-  }
-
-  private static void closeQuietly(AutoCloseable voteOrAckFile) {
-    try {
-      voteOrAckFile.close();
-    } catch (Exception e) {
-      log.warn("Cannot close the file that records this member's votes or acknowledgements.", e);
-    }
+    OwnFiles.closeQuietly(votes);
+    OwnFiles.closeQuietly(acks);
   }
 }

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
  *   <li>The log is longer than the file records. The member applies its log up to the index.
  *   <li>The file is missing or damaged, or the terms do not match. The member loads only its
  *       snapshot.
- *   <li>With {@code durability = os}, the host has rebooted. The member loads only its snapshot.
+ *   <li>With {@code Durability.OS}, the host has rebooted. The member loads only its snapshot.
  * </ul>
  *
  * <p>In these cases the replica is {@code INCOMPLETE} until it has caught up with a leader.

@@ -19,7 +19,7 @@ import java.util.function.LongConsumer;
  * </ul>
  *
  * <p>No rule depends on the number of voters. {@link EntryApplier} applies nothing beyond the
- * commit index, and a write is acknowledged only when it is applied. With {@code durability = os},
+ * commit index, and a write is acknowledged only when it is applied. With {@code Durability.OS},
  * every written entry counts as flushed.
  */
 public final class DurabilityGate {

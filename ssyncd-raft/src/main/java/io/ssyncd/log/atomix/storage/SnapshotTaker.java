@@ -278,7 +278,7 @@ public final class SnapshotTaker {
       state.writeTo(draft);
       draft.finish();
       // A member whose log ends before its snapshot cannot stand for election. Without this sync, a
-      // power failure could leave all members so with durability = os.
+      // power failure could leave all members so with Durability.OS.
       SegmentFileSyncer.syncAll(space.directory());
       halt.throwIfHalted();
       draft.adopt();

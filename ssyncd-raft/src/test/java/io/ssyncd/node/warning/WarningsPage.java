@@ -13,7 +13,8 @@ public final class WarningsPage {
    * directory.
    */
   static final String COMMAND =
-      "mvn -q compile -pl ssyncd-raft && java -cp ssyncd-raft/target/classes"
+      "mvn -q test-compile -pl ssyncd-raft && java -cp"
+          + " ssyncd-raft/target/classes:ssyncd-raft/target/test-classes"
           + " io.ssyncd.node.warning.WarningsPage docs/reference/warnings.md";
 
   private static final String INTRODUCTION =
