@@ -489,12 +489,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Replaces the records on all members with those in a saved snapshot, keeping records that
-   * changed after the save. The replacement is atomic. Blocks until the whole stream is committed;
-   *
-   * <p>/** Atomically replaces the records on all members with those in a saved snapshot, keeping
-   * records that changed after the save. Blocks until that is committed; only one restore runs at a
-   * time.
+   * Atomically replaces the records on all members with those in a saved snapshot, keeping records
+   * that changed after the save. Blocks until that is committed; only one restore runs at a time.
    *
    * @param otherCluster whether to accept a snapshot from a cluster with a different name
    * @param includedOverrides the override kinds to restore; the others stay as they are

@@ -1,9 +1,9 @@
 package io.ssyncd.daemon.vrrp;
 
-import static io.ssyncd.source.socket.LibC.LIBC;
 import static io.ssyncd.source.socket.LibC.require;
 
 import io.ssyncd.node.vrrp.PacketSender;
+import io.ssyncd.source.socket.LibC;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.ByteBuffer;
@@ -23,19 +23,22 @@ public final class RawPacketSender implements PacketSender {
   /** The size of a sockaddr_in6, which also holds a sockaddr_in. */
   private static final int ADDRESS_BYTES = 28;
 
+  /** Loading it here lets the service loader report a missing native library. */
+  private final LibC libc = LibC.LIBC;
+
   @Override
   public void send(byte[] packet, InetAddress routedLike) throws IOException {
     byte[] address = routedLike.getAddress();
     short family = address.length == 4 ? AF_INET : AF_INET6;
     ByteBuffer to = ByteBuffer.allocate(ADDRESS_BYTES).order(ByteOrder.nativeOrder());
     to.putShort(family).put(family == AF_INET ? 4 : 8, address);
-    int fd = LIBC.socket(family, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
+    int fd = libc.socket(family, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
     require(fd, "open a raw socket, which needs CAP_NET_RAW");
     try {
       require(
-          LIBC.sendto(fd, packet, packet.length, 0, to.array(), ADDRESS_BYTES), "send a packet");
+          libc.sendto(fd, packet, packet.length, 0, to.array(), ADDRESS_BYTES), "send a packet");
     } finally {
-      LIBC.close(fd);
+      libc.close(fd);
     }
   }
 }

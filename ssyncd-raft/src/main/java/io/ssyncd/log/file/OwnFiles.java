@@ -74,7 +74,7 @@ public final class OwnFiles {
           deleteRecursively(entry);
         }
       } catch (DirectoryIteratorException e) {
-        throw new IOException(e.getCause());
+        throw e.getCause();
       }
     }
     Files.deleteIfExists(path);

@@ -39,6 +39,6 @@ public final class ErrorText {
     }
     String reason =
         error instanceof FileSystemException file ? file.getReason() : error.getMessage();
-    return Objects.requireNonNullElse(reason, "input/output error");
+    return Objects.requireNonNullElse(reason, "no reason was given");
   }
 }

@@ -217,7 +217,7 @@ public final class SinkWriteHealthTracker {
 
   /**
    * Resets the state to IDLE if it equals the given state. Used when that state is obsolete, for
-   * example after a proxy restart or while standby sync is paused.
+   * example after a proxy restart.
    */
   public synchronized void resetToIdleIfInState(SinkState obsoleteState) {
     if (state == obsoleteState) {

@@ -28,7 +28,7 @@ public interface LibC {
 
   /** Describes the last error as the failure of an action, such as "create a socket". */
   static IOException cannot(String action) {
-    return new IOException("cannot " + action + ": " + lastError().description());
+    return new IOException("ssyncd cannot " + action + ": " + lastError().description());
   }
 
   /** Throws {@link #cannot} if the result of a call is negative. */
