@@ -45,6 +45,10 @@
       to ssyncd_settings, or stop the daemon if it hangs.
     quiet: true
 
+- name: Check the configuration with the new release
+  ansible.builtin.include_tasks: guard-upgrade.yml
+  when: ssyncd_found.active and ssyncd_found.version != ssyncd_wanted_version.stdout
+
 - name: Check that the control machine has the CA that the host trusts
   ansible.builtin.assert:
     that:

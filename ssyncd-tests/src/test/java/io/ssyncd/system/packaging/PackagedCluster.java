@@ -125,6 +125,7 @@ final class PackagedCluster implements AutoCloseable {
                   .until(
                       () -> LINK_UP.matcher(host.run("ssyncdctl -o json status").stdout()).find()));
     } else if (step.equals("Upgrade")) {
+      assertRefusesAnUpgradeThatWouldNotStart(host("lb2"));
       moveVipToFirstHost();
     } else if (step.startsWith("From /opt")) {
       DebianHost old = host("lb2");
@@ -134,6 +135,20 @@ final class PackagedCluster implements AutoCloseable {
       copy(UNIT, old.path("/etc/systemd/system/ssyncd.service"));
       old.run("systemctl enable --now ssyncd").assertSuccess();
     }
+  }
+
+  private static void assertRefusesAnUpgradeThatWouldNotStart(DebianHost host) {
+    String state = "dpkg-query -W ssyncd; dpkg --verify ssyncd; cat /run/ssyncd.service.pid";
+    String before = host.run(state).stdout();
+    host.run("echo 'ssyncd.cluster.durability = os' >>/etc/ssyncd/ssyncd.conf").assertSuccess();
+
+    ExternalCommand.ExitCodeAndOutput result = host.run("apt-get install ./ssyncd_2.0.1_all.deb");
+
+    assertThat(result.exitCode()).isNotZero();
+    assertThat(result.stdout() + result.stderr())
+        .contains("cluster.durability was removed", "Delete this key", "Nothing was changed");
+    host.run("sed -i '$d' /etc/ssyncd/ssyncd.conf && systemctl is-active ssyncd").assertSuccess();
+    assertThat(host.run(state).stdout()).isEqualTo(before);
   }
 
   private static void copy(Path from, Path to) {
