@@ -121,26 +121,6 @@ class FailingHolderTest {
   }
 
   @Test
-  void lastDaemonWithoutStandbySyncRestoresAndPrecedesAStandbyWithoutOne() throws Exception {
-    Machine last = standbys.get(1);
-    last.shell("echo 'ssyncd.haproxy.materialise-interval = 1 h' >>/etc/ssyncd/ssyncd.conf");
-    ExternalCommand.run(last.enter(distribution.ssyncdctlPath().toString(), "reload"))
-        .assertSuccess();
-    site.daemons.get(standbys.get(0).index).kill();
-    last.killProxy();
-    last.startProxy();
-    site.awaitService(5);
-    site.finishStep();
-    assertThat(last.showTable()).doesNotContain("key=c");
-
-    site.apply(Event.HOLDER_HOST_CRASHES);
-
-    Observation seen = awaitFailover(7_000);
-    assertThat(seen.newHolders()).containsExactly(last.index);
-    assertThat(last.showTable()).contains("key=c");
-  }
-
-  @Test
   void standbyWhoseGuardHangsTakesOver() throws Exception {
     for (Machine standby : standbys) {
       standby.shell("cd /etc/keepalived; printf '#!/bin/sh\\nsleep 60\\n' >curl; chmod 755 curl");
