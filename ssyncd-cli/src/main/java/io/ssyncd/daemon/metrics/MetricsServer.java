@@ -65,10 +65,11 @@ public final class MetricsServer implements AutoCloseable {
       registry.register(each);
     }
     HttpHandler metrics =
-        new MetricsHandler(
-            PrometheusProperties.get(),
-            registry,
-            HttpErrorHandlingPolicy.builder().errorReporter(this::logFailure).build());
+        page.protectMetrics(
+            new MetricsHandler(
+                PrometheusProperties.get(),
+                registry,
+                HttpErrorHandlingPolicy.builder().errorReporter(this::logFailure).build()));
     HttpHandler otherPaths =
         new ReadyEndpoint(balancer, () -> status.get().quorum(), new LiveEndpoint(stalled, page));
     this.server =

@@ -117,16 +117,38 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
     } else if (hostCheck.isHostHeaderAllowed(exchange.getRequestHeaders().getFirst("Host"))) {
       respond(exchange, HttpURLConnection.HTTP_OK, document.get());
     } else {
-      InetSocketAddress here = exchange.getLocalAddress();
-      respond(
-          exchange,
-          HttpURLConnection.HTTP_FORBIDDEN,
-          plainTextBody(
-              "The host in the status page's URL must be an IP address, a name without a dot, or"
-                  + " the host from metrics.listen. Open http://"
-                  + formatAddress(here)
-                  + "/ instead"));
+      rejectHost(exchange, "/");
     }
+  }
+
+  /** Returns a handler that keeps web pages of other origins from reading the metrics. */
+  public HttpHandler protectMetrics(HttpHandler metrics) {
+    return exchange -> {
+      if (hostCheck.isScrapeAllowed(exchange.getRequestHeaders())) {
+        forbidEmbedding(exchange.getResponseHeaders());
+        metrics.handle(exchange);
+      } else {
+        rejectHost(exchange, "/metrics");
+      }
+    };
+  }
+
+  private static void rejectHost(HttpExchange exchange, String suggestedPath) throws IOException {
+    respond(
+        exchange,
+        HttpURLConnection.HTTP_FORBIDDEN,
+        plainTextBody(
+            "The host in the URL must be an IP address, a name without a dot, or the host from"
+                + " metrics.listen. Open http://"
+                + formatAddress(exchange.getLocalAddress())
+                + suggestedPath
+                + " instead"));
+  }
+
+  /** A page of another origin could otherwise load the response as a script or a style sheet. */
+  private static void forbidEmbedding(Headers response) {
+    response.set("Cross-Origin-Resource-Policy", "same-origin");
+    response.set("X-Content-Type-Options", "nosniff");
   }
 
   static void respond(HttpExchange exchange, int code, HttpResponseBody body) throws IOException {
@@ -139,9 +161,8 @@ public final class StatusPage implements HttpHandler, AutoCloseable {
       headers.set("Content-Encoding", "gzip");
     }
     headers.set("Cache-Control", "no-store");
-    headers.set("Cross-Origin-Resource-Policy", "same-origin");
     headers.set("Referrer-Policy", "no-referrer");
-    headers.set("X-Content-Type-Options", "nosniff");
+    forbidEmbedding(headers);
     if (exchange.getRequestMethod().equals("HEAD")) {
       headers.set("Content-Length", Integer.toString(bytes.length));
       exchange.sendResponseHeaders(code, -1);

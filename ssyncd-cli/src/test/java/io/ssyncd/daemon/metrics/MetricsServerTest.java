@@ -25,6 +25,8 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.LoggerFactory;
 
 class MetricsServerTest {
@@ -105,5 +107,57 @@ class MetricsServerTest {
               assertThat(point.getLabels().get("event")).isEqualTo("net_tls_failures");
               assertThat(((CounterDataPointSnapshot) point).getValue()).isEqualTo(3);
             });
+  }
+
+  private static String request(String path, String... headers) throws IOException {
+    InetAddress loopback = InetAddress.getLoopbackAddress();
+    try (MetricsServer server =
+            new MetricsServer(
+                new InetSocketAddress(loopback, 0),
+                new StatusPage("localhost", JsonNodeFactory.instance::objectNode, Map::of),
+                new ReadyEndpoint.Balancer(
+                    Optional::empty, () -> ServingRank.CURRENT, new UpstreamDrain()),
+                () -> Duration.ZERO,
+                RecordWriteMetricsTest::idleStatus,
+                Map::of,
+                () -> LogFigures.NONE);
+        Socket client = new Socket(loopback, server.port())) {
+      String request = "GET " + path + " HTTP/1.0\r\n" + String.join("\r\n", headers) + "\r\n\r\n";
+      client.getOutputStream().write(request.getBytes(US_ASCII));
+      return new String(client.getInputStream().readAllBytes(), US_ASCII);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"Prometheus/2.42.0", "curl/7.88.1"})
+  void programScrapesByAnyDnsName(String agent) throws IOException {
+    assertThat(request("/metrics", "Host: lb1.example.org:7780", "User-Agent: " + agent))
+        .startsWith("HTTP/1.1 200 ")
+        .contains("ssyncd_sink_state")
+        .containsIgnoringCase("Cross-Origin-Resource-Policy: same-origin")
+        .containsIgnoringCase("X-Content-Type-Options: nosniff")
+        .doesNotContainIgnoringCase("Access-Control-");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "User-Agent: Mozilla/5.0",
+        "User-Agent: Prometheus/2.42.0\r\nAccept-Language: en",
+        "X-Prometheus-Scrape-Timeout-Seconds: 10\r\nAccept-Language:"
+      })
+  void browserReadsMetricsOnlyByANameThatCannotBeRebound(String browser) throws IOException {
+    assertThat(request("/metrics", "Host: other.example:7780", browser))
+        .startsWith("HTTP/1.1 403 ")
+        .doesNotContain("ssyncd_");
+    assertThat(request("/metrics", "Host: lb1:7780", browser)).contains("ssyncd_sink_state");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"/ready", "/live"})
+  void healthChecksAcceptAnyHost(String path) throws IOException {
+    assertThat(request(path, "Host: shop.example", "User-Agent: Mozilla/5.0"))
+        .startsWith("HTTP/1.1 200 ");
+    assertThat(request(path, "Accept: */*")).startsWith("HTTP/1.1 200 ");
   }
 }

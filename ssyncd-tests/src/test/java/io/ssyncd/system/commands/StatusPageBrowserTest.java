@@ -17,6 +17,8 @@ import io.ssyncd.testkit.L4Farm;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -62,6 +64,46 @@ class StatusPageBrowserTest {
   private static final String SCREENSHOTS = "SSYNCD_SCREENSHOTS";
 
   @TempDir Path dir;
+
+  /**
+   * Chromium resolves every name below {@code localhost} to loopback, so the page has the origin
+   * that DNS rebinding would give it.
+   */
+  @Test
+  void pageUnderAForeignNameCannotReadMetricsWhateverHeadersItSets() throws IOException {
+    assumeTrue(Browser.isInstalled(), "there is a chromium");
+    int port;
+    try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      port = free.getLocalPort();
+    }
+    String scrape =
+        """
+        Promise.all(['en', ''].map(language => fetch('/metrics', {
+          referrerPolicy: 'no-referrer',
+          headers: {
+            'User-Agent': 'Prometheus/2.42.0',
+            'X-Prometheus-Scrape-Timeout-Seconds': '10',
+            'Accept-Language': language}
+        }).then(response => response.status))).then(all => window.codes = all.join())
+        """;
+    ClusterSpec spec =
+        ClusterSpec.inDirectory(dir)
+            .setMemberNames("lb1")
+            .addConfigLine("metrics.listen = \"127.0.0.1:" + port + "\"");
+    try (DaemonCluster cluster = spec.build();
+        Browser browser = new Browser(dir)) {
+      cluster.start().awaitLeader();
+      for (String host : List.of("other.localhost", "localhost")) {
+        browser.openPageAndAwaitCondition(
+            URI.create("http://" + host + ":" + port + "/live"),
+            "location.hostname === '" + host + "'");
+        JsonNode unused = browser.evaluate(scrape);
+        browser.awaitJavaScriptCondition("window.codes !== undefined");
+        assertThat(browser.evaluate("window.codes").asText())
+            .isEqualTo(host.equals("localhost") ? "200,200" : "403,403");
+      }
+    }
+  }
 
   @Test
   @Timeout(value = 6, unit = TimeUnit.MINUTES)
