@@ -10,6 +10,7 @@ import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.internal.StatusPart;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.node.warning.WarningField;
 import java.io.IOException;
@@ -184,7 +185,7 @@ final class ConfigurationMonitor implements StatusPart, AutoCloseable {
     String end = shown.get(shown.size() - 1).endsWith("?") ? "" : ".";
     return HostWarning.RESTART_WOULD_FAIL.createWarning(
         "This daemon would not start again: "
-            + String.join("; ", shown)
+            + ClientDataRedactor.markAsPrivateText(String.join("; ", shown))
             + (shown.size() < problems.size() ? "; ssyncd --check lists more errors." : end),
         WarningField.SUBJECT.withValue(describeLocation(problems.get(0))));
   }

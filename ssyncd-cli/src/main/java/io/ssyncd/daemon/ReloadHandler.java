@@ -115,7 +115,9 @@ final class ReloadHandler implements ControlHandler {
           ExitCode.CONFIGURATION,
           "the configuration file is invalid, so the daemon keeps its current settings. Fix the"
               + " file now, because the daemon cannot restart with it.\n"
-              + String.join("\n", e.problems()));
+              + (reply.clientCredentials().canSeeSecrets()
+                  ? String.join("\n", e.problems())
+                  : "ssyncd --check explains the errors in " + e.describeLocations()));
     }
   }
 

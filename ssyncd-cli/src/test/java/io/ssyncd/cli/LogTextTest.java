@@ -2,11 +2,13 @@ package io.ssyncd.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.classic.util.LogbackMDCAdapter;
 import ch.qos.logback.core.OutputStreamAppender;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -17,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
 
 /** Tests that the shipped logback configurations escape untrusted text in log messages. */
 class LogTextTest {
@@ -81,5 +84,24 @@ class LogTextTest {
 
     assertThat(dir.resolve("log.1")).hasSize(8 << 20);
     assertThat(file).content().endsWith(" INFO  Some: rotated\n");
+  }
+
+  @Test
+  void leavesOutPrivateTextUnlessDebugLoggingIsEnabled() throws Exception {
+    String message = "failed: " + ClientDataRedactor.markAsPrivateText("a\r\nhunter2");
+    Exception cause = new IOException("outer", new IOException(message));
+    ch.qos.logback.classic.Logger logger =
+        (ch.qos.logback.classic.Logger) LoggerFactory.getLogger("io.ssyncd.Some");
+    try {
+      logger.setLevel(Level.INFO);
+      assertThat(String.join("\n", logAndCaptureLines(false, message, cause)))
+          .contains("farm failed: (left out)", "IOException: failed: (left out)")
+          .doesNotContain("hunter2");
+
+      logger.setLevel(Level.DEBUG);
+      assertThat(logAndCaptureLines(false, message, null).get(0)).contains(message);
+    } finally {
+      logger.setLevel(null);
+    }
   }
 }

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import io.ssyncd.daemon.control.api.ControlAccessRole;
+import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
@@ -178,6 +180,11 @@ public class ReloadHandlerTest {
     @Override
     public void sendItem(JsonNode item) {
       throw new AssertionError("no items: " + item);
+    }
+
+    @Override
+    public ControlClientCredentials clientCredentials() {
+      return new ControlClientCredentials("root", ControlAccessRole.SECRETS);
     }
 
     @Override

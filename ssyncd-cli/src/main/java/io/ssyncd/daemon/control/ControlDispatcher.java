@@ -74,7 +74,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(Map.of("purge", new PurgeHandler(node)));
     register(new OverrideHandlers(node).handlersByName());
     register(Map.of("write", new WriteHandler(node, /* pairMode= */ false)));
-    register(new SnapshotHandlers(node).handlersByName());
+    register(new SnapshotHandlers(node, services).handlersByName());
     register(new HandoverHandlers(node, extraHandoverTime, quit).handlersByName());
     register(new FindAndHistoryHandlers(node).handlersByCommand());
     for (String name :

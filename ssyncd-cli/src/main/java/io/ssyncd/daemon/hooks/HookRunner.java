@@ -249,7 +249,7 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
         .output()
         .forEach(
             line ->
-                log.info(
+                log.debug(
                     "Output of hook {}: {}", name, ClientDataRedactor.markAsPrivateText(line)));
     if (succeeded) {
       log.info("Hook {} completed for event {}.", name, hook.variables().get("EVENT"));
@@ -265,7 +265,8 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
         failures.remove(hook.event());
       } else if (config.commands().containsKey(hook.event())) {
         failures.put(
-            hook.event(), "hooks." + name + " (" + hook.command().get(0) + "): " + outcome.text());
+            hook.event(),
+            "hooks." + name + " (" + hook.command().get(0) + "): " + outcome.describeFailure());
       }
     } finally {
       lock.unlock();

@@ -5,6 +5,7 @@ import io.ssyncd.data.DatasetException.FailureReason;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.source.program.ProgramFile;
 import java.io.IOException;
 import java.io.InputStream;
@@ -280,8 +281,8 @@ class ZfsOrBtrfsCommandRunner {
                 .map(Map.Entry::getKey)
                 .findFirst()
                 .orElse(FailureReason.FAILED);
-        throw new DatasetException(
-            reason, this + ": " + (text.isEmpty() ? "exit code " + process.exitValue() : text));
+        String output = text.isEmpty() ? "" : ": " + ClientDataRedactor.markAsPrivateText(text);
+        throw new DatasetException(reason, this + ": exit code " + process.exitValue() + output);
       }
     }
 

@@ -24,8 +24,6 @@ final class FileSetCommandRunner {
 
   private static final Duration RELOAD_TIMEOUT = Duration.ofSeconds(60);
 
-  private static final int MAX_ERROR_LENGTH = 1_000;
-
   /**
    * The shell script that runs the check command in a private mount namespace.
    *
@@ -107,9 +105,7 @@ final class FileSetCommandRunner {
             output.startsWith("unshare: ") || output.startsWith("mount: ")
                 ? "cannot set up a mount namespace for " + configuredCommand.get(0)
                 : configuredCommand.get(0);
-        String text = subject + ": " + end.text() + (output.isEmpty() ? "" : ": " + output);
-        throw new FileSetRefusedException(
-            reasonOnFailure, text.substring(0, Math.min(text.length(), MAX_ERROR_LENGTH)));
+        throw new FileSetRefusedException(reasonOnFailure, subject + ": " + end.describeFailure());
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();

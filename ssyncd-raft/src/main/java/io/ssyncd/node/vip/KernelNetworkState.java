@@ -117,8 +117,8 @@ final class KernelNetworkState implements VipWatch.HostNetworkState {
       neighbours.forgetPhysicalAddressOf(vip);
     } catch (IOException e) {
       log.info(
-          "Cannot check the ARP entry of the VIP {}: {}. With use_vmac, a probe may reach the"
-              + " previous holder.",
+          "Cannot check the ARP entry of the VIP {}, so with use_vmac a probe may reach the"
+              + " previous holder: {}",
           vip.getHostAddress(),
           e.getMessage());
     }

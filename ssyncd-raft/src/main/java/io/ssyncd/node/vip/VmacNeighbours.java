@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.nio.file.Files;
@@ -92,7 +93,10 @@ final class VmacNeighbours {
       ip.killAfter(TIMEOUT);
       String output = new String(ip.process().getInputStream().readNBytes(MAX_OUTPUT_BYTES), UTF_8);
       if (!ip.awaitExit(TIMEOUT) || ip.process().exitValue() != 0) {
-        throw new IOException(String.join(" ", command) + " failed: " + output.strip());
+        throw new IOException(
+            String.join(" ", command)
+                + " failed: "
+                + ClientDataRedactor.markAsPrivateText(output.strip()));
       }
       return output;
     }

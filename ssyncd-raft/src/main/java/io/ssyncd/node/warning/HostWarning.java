@@ -158,10 +158,11 @@ public enum HostWarning implements WarningType {
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,
       "A hook failed",
-      "Read the hook's output in the daemon's log.",
+      "Fix the hook. As root, ssyncdctl status shows its output.",
       "A program in `hooks` returned an error, was killed by a signal, timed out or could not be"
           + " started. The warning lasts until the hook succeeds.",
-      "The message names the hook and the cause. The daemon's log contains the hook's output."),
+      "The message names the hook and the cause. It includes the hook's output for users who may"
+          + " [see secrets](../guides/access.md#output-of-programs)."),
   HOOK_SKIPPED(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

@@ -452,7 +452,7 @@ public final class NftSink implements SessionSink {
         report.mismatched(),
         report.extra());
     if (!report.complete()) {
-      log.info(
+      log.debug(
           "Some elements could not be written to {}. Example: {}",
           report.scope(),
           ClientDataRedactor.markAsPrivateText(report.examples().stream().findFirst().orElse("")));

@@ -331,7 +331,7 @@ final class RecentWriteExecutor {
         report.mismatched(),
         report.extra());
     if (!report.complete()) {
-      log.info(
+      log.debug(
           "Some entries could not be written to {}. Example: {}",
           report.scope(),
           ClientDataRedactor.markAsPrivateText(report.examples().stream().findFirst().orElse("")));

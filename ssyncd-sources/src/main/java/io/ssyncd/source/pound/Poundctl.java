@@ -3,6 +3,7 @@ package io.ssyncd.source.pound;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.source.program.ProgramFile;
@@ -181,7 +182,7 @@ public final class Poundctl {
           tool.program()
               + " exited with code "
               + process.exitValue()
-              + (stderr.isEmpty() ? "" : ": " + stderr));
+              + (stderr.isEmpty() ? "" : ": " + ClientDataRedactor.markAsPrivateText(stderr)));
     }
   }
 

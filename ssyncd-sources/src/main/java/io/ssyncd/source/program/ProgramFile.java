@@ -24,7 +24,14 @@ public final class ProgramFile {
    */
   public static Optional<String> objection(String program) {
     try {
-      return objection(Path.of(program));
+      Path path = Path.of(program);
+      String firstWord = program.replaceFirst("(?s)\\s.*", "");
+      if (!firstWord.equals(program) && !Files.exists(path)) {
+        // The other words are probably arguments, which are private.
+        return Optional.of(
+            "\"" + firstWord + " ...\" does not exist; write a program with arguments as a list");
+      }
+      return objection(path);
     } catch (InvalidPathException e) {
       return Optional.of("the program name is not a valid path: " + e.getReason());
     }

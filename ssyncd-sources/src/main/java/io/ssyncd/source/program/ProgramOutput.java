@@ -5,10 +5,7 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 
-/**
- * Captures the beginning of a program's output for the log. Further output is read, counted and
- * discarded.
- */
+/** Captures the beginning of a program's output. Further output is read, counted and discarded. */
 final class ProgramOutput {
   /** The maximum amount of output that is kept. */
   static final int MAX_BYTES = 4096;

@@ -2,6 +2,7 @@ package io.ssyncd.source.program;
 
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import java.io.IOException;
 import java.io.InputStream;
 import java.time.Duration;
@@ -21,6 +22,8 @@ public final class ProgramRun {
   private static final String PREFIX = "SSYNCD_";
 
   private static final int POLL_MS = 20;
+
+  private static final int MAX_QUOTED_CHARS = 1_000;
 
   private final List<String> command;
   private final Map<String, String> variables;
@@ -45,7 +48,14 @@ public final class ProgramRun {
    * @param text the reason for the failure, or empty for {@link Result#OK}
    * @param output the first lines of the program's output
    */
-  public record End(Result result, String text, List<String> output) {}
+  public record End(Result result, String text, List<String> output) {
+    /** Returns the reason for the failure, and the start of the output, marked as private. */
+    public String describeFailure() {
+      String all = String.join("; ", output);
+      String start = all.substring(0, Math.min(all.length(), MAX_QUOTED_CHARS));
+      return all.isEmpty() ? text : text + ": " + ClientDataRedactor.markAsPrivateText(start);
+    }
+  }
 
   /**
    * Prepares a run without starting it.

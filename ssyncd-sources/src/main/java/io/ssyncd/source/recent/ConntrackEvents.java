@@ -4,6 +4,7 @@ import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ChildProcess;
 import io.ssyncd.log.process.ProcessLauncher;
+import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.source.polled.SourceHealth;
 import io.ssyncd.source.program.ProgramFile;
@@ -255,7 +256,8 @@ final class ConntrackEvents {
       } catch (IOException e) {
         return e.toString();
       }
-      return lastOutputLine(bytes, last);
+      String line = lastOutputLine(bytes, last);
+      return line.isEmpty() ? "" : ClientDataRedactor.markAsPrivateText(line);
     }
 
     private void reportFailure(String exitReason) {

@@ -59,8 +59,8 @@ class HookTest {
       assertThat(hookEvents(leader)).startsWith("follower").containsSubsequence(PROMOTION);
       assertThat(leader.runCtl("status").stdout().replaceAll("\\s+", " "))
           .contains("hooks.ingesting")
-          .contains("code 3");
-      assertThat(leader.readDaemonLog()).contains("no announcement");
+          .contains("code 3", "no announcement");
+      assertThat(leader.readDaemonLog()).doesNotContain("no announcement");
       for (TestClusterMember follower : cluster.followers()) {
         assertThat(hookEvents(follower)).startsWith("follower").doesNotContain("ingesting");
       }

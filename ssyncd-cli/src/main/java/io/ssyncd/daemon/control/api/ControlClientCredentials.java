@@ -97,7 +97,7 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
     }
   }
 
-  boolean canSeeSecrets() {
+  public boolean canSeeSecrets() {
     return role == ControlAccessRole.SECRETS;
   }
 }

@@ -3,6 +3,7 @@ package io.ssyncd.daemon.control.records;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.BinaryNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.cli.response.SnapshotResponses.AbandonResponse;
 import io.ssyncd.cli.response.SnapshotResponses.Chunk;
 import io.ssyncd.cli.response.SnapshotResponses.RestoreResponse;
@@ -32,6 +33,7 @@ import java.util.EnumSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /**
  * Handles {@code snapshot save} and {@code snapshot restore}. The client reads and writes the file,
@@ -42,9 +44,11 @@ public final class SnapshotHandlers {
   private static final int CHUNK_BYTES = 24 * 1024;
 
   private final SyncNode node;
+  private final Supplier<ServiceSummaries> services;
 
-  public SnapshotHandlers(SyncNode node) {
+  public SnapshotHandlers(SyncNode node, Supplier<ServiceSummaries> services) {
     this.node = node;
+    this.services = services;
   }
 
   public Map<String, ControlHandler> handlersByName() {
@@ -57,6 +61,13 @@ public final class SnapshotHandlers {
   private void handleSave(ObjectNode request, ControlResponse reply)
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    if (services.get().files().isPresent() && !reply.clientCredentials().canSeeSecrets()) {
+      throw new NotPermittedException(
+          "the snapshot would contain the history of file sets, which can quote the output of their"
+              + " commands, so only "
+              + ControlClientCredentials.SECRET_READERS_TEXT
+              + " may save it");
+    }
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
     boolean allowStale = request.path("allowStale").asBoolean();
     boolean stale = allowStale && !(node.status().quorum() && isCurrentMember());

@@ -4,10 +4,13 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.JsonText;
+import io.ssyncd.cli.response.ProgressUpdate;
+import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlResponse;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.PrivateText;
 import io.ssyncd.log.io.ErrorText;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -194,14 +197,28 @@ public final class ControlConnection implements ControlResponse, AutoCloseable {
     ObjectNode last = JsonNodeFactory.instance.objectNode();
     last.put("exit", exit);
     last.set("result", result);
-    appendJsonLineToOutputBuffer(last);
-    flush();
+    sendMessages(last);
   }
 
   @Override
   public void sendError(int exit, String error) throws IOException {
-    appendJsonLineToOutputBuffer(
-        JsonNodeFactory.instance.objectNode().put("exit", exit).put("error", error));
+    sendMessages(JsonNodeFactory.instance.objectNode().put("exit", exit).put("error", error));
+  }
+
+  @Override
+  public void sendProgress(String text) throws IOException {
+    sendMessages(
+        JsonNodeFactory.instance
+            .objectNode()
+            .set("item", ResponseJson.write(new ProgressUpdate(text))));
+  }
+
+  /** Sends a line whose messages may quote private text, such as a program's output. */
+  private void sendMessages(ObjectNode line) throws IOException {
+    ObjectNode stripped = PrivateText.strip(line);
+    // Looking up the client's user can be slow, and most responses have no private text.
+    boolean complete = stripped.equals(line) || clientCredentials().canSeeSecrets();
+    appendJsonLineToOutputBuffer(complete ? line : stripped);
     flush();
   }
 

@@ -17,6 +17,7 @@ import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
 import io.ssyncd.cli.response.WarningView;
+import io.ssyncd.daemon.control.api.PrivateText;
 import io.ssyncd.daemon.control.api.RecordJsonConverter;
 import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.NodeStatus;
@@ -95,7 +96,7 @@ public final class StatusPageData {
         "failovers",
         ResponseJson.writeValue(node.leaderChanges().stream().map(LeaderChangeView::of).toList()));
     document.setAll(ResponseJson.write(services.get()));
-    return document;
+    return PrivateText.strip(document);
   }
 
   /**

@@ -1,6 +1,7 @@
 package io.ssyncd.daemon.settings.internal;
 
 import java.util.List;
+import java.util.stream.Collectors;
 
 /**
  * Thrown when the configuration file is unreadable or invalid. Each problem names its file, line
@@ -23,5 +24,13 @@ public final class SettingsException extends Exception {
 
   public List<String> problems() {
     return problems;
+  }
+
+  /** Returns only the files and lines of the problems, whose texts can quote secrets. */
+  public String describeLocations() {
+    return problems.stream()
+        .map(problem -> problem.replaceFirst("(?s): .*", ""))
+        .distinct()
+        .collect(Collectors.joining(", "));
   }
 }
