@@ -39,6 +39,11 @@ class SupportTest {
             dir.resolve("ssyncd.log"),
             "WARN Any: any wording "
                 + ClientDataRedactor.markAsPrivateText("a\n" + CLIENT)
+                + "\nssyncd: /etc/ssyncd/ssyncd.conf:7: unexpected token "
+                + TOKEN
+                + "\nWARN Installer: /bin/check: the program exited with code 1: "
+                + TOKEN
+                + "\nWARN Transport: /10.0.0.1:7777: refused"
                 + "\nWARN RecentSink: recent T1 is not complete, for example: "
                 + CLIENT
                 + "\nINFO Hooks: hook changed: token="
@@ -63,6 +68,7 @@ class SupportTest {
 
   private static ObjectNode status() {
     ObjectNode status = JsonNodeFactory.instance.objectNode().put("node", "lb1");
+    status.put("fieldOfALaterRelease", TOKEN);
     status
         .putArray("sinks")
         .addObject()
@@ -74,10 +80,12 @@ class SupportTest {
     status
         .putArray("warnings")
         .addObject()
+        .put("code", "nft-type-differs")
         .put("text", "map m cannot have 2 elements: \"a\" " + CLIENT + " is of another type");
     status
         .withArray("warnings")
         .addObject()
+        .put("code", "files-differ")
         .put("text", "any wording " + ClientDataRedactor.markAsPrivateText(CLIENT));
     return status;
   }
@@ -109,11 +117,16 @@ class SupportTest {
         .isEqualTo("rw-------");
     try (ZipFile zip = new ZipFile(archive.toFile())) {
       assertThat(text(zip, "configuration.txt"))
-          .contains("hooks.any = [/bin/true, ...]\n", "promotion.deadline = 10 s\n");
+          .contains(
+              "hooks.any = (left out)\n",
+              "cluster.members.lb1.address = 127.0.0.1:7777\n",
+              "promotion.deadline = 10 s\n");
       assertThat(text(zip, "status.json"))
-          .contains("\"refused\":1", "cannot have 2 elements", "any wording (left out)");
+          .contains(
+              "\"refused\":1", "\"node\":\"lb1\"", "nft-type-differs", "any wording (left out)");
       assertThat(text(zip, "metrics.txt")).contains("metrics.listen = off");
       assertThat(text(zip, "log.txt"))
+          .contains("ssyncd.conf:7: (left out)", "10.0.0.1:7777: refused")
           .endsWith("for example: (left out)\nINFO Hooks: hook changed: (left out)\nlast line\n");
       assertThat(text(zip, "kernel.txt")).contains("/proc/uptime: ");
       assertThat(text(zip, "versions.txt")).contains("java.runtime.version: ");

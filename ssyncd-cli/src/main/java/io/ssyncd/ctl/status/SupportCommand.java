@@ -1,9 +1,6 @@
 package io.ssyncd.ctl.status;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import com.fasterxml.jackson.databind.node.TextNode;
 import io.ssyncd.cli.JsonText;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.Version;
@@ -15,6 +12,7 @@ import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.TerminalProgressLine;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.daemon.settings.internal.SettingCatalog;
 import io.ssyncd.daemon.settings.internal.SettingsException;
 import io.ssyncd.daemon.settings.internal.SettingsFile;
 import io.ssyncd.log.io.ErrorText;
@@ -52,7 +50,8 @@ import picocli.CommandLine.Parameters;
       "",
       "The zip archive also contains metrics, software versions and kernel settings.",
       "It contains the names and addresses of hosts, farms and backends. It contains",
-      "no session keys, client addresses or configured secrets.",
+      "only settings and status fields that are listed as public, and no session",
+      "keys, client addresses, or arguments and output of your commands.",
       "",
       "Examples:",
       "  ssyncdctl support   create ./ssyncd-support-TIME.zip",
@@ -64,22 +63,15 @@ public final class SupportCommand extends BaseCommand {
   private static final int METRICS_TIMEOUT_MS = 10_000;
 
   /**
-   * Matches sensitive text in log lines that ssyncd 1.0.0 wrote: replicated records and the output
-   * of hook programs. The support archive omits this text.
-   *
-   * <p>Later releases mark sensitive text with {@link ClientDataRedactor#markAsPrivateText} when
-   * they log it. The pattern is still needed, because lines from 1.0.0 remain in the log after an
-   * upgrade.
+   * Matches the start of private text that has no {@linkplain ClientDataRedactor marker}: records
+   * and the output of hooks in the log of release 1.0.0, and the errors after a file's name and
+   * line number, which a daemon prints if it cannot start.
    */
-  private static final Pattern SENSITIVE_LOG_TEXT_1_0 =
-      Pattern.compile("(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: ).*");
-
-  /**
-   * Matches a hook command that has arguments. The support archive omits the arguments, because
-   * they may contain access tokens.
-   */
-  private static final Pattern HOOK_ARGUMENTS =
-      Pattern.compile("^\\[([^,\\]]*), .*\\]$", Pattern.DOTALL);
+  private static final Pattern UNMARKED_PRIVATE_TEXT =
+      Pattern.compile(
+          "(for example: |cannot have \\d+ elements: |Hooks: hook \\S+: "
+              + "|(?:/[^\\s:/]*[a-zA-Z]|\\.conf):\\d+: ).*",
+          Pattern.DOTALL);
 
   @Parameters(
       index = "0",
@@ -187,51 +179,43 @@ public final class SupportCommand extends BaseCommand {
             (key, value) ->
                 all.append(key)
                     .append(" = ")
-                    .append(key.startsWith("hooks.") ? stripHookArguments(value) : value)
+                    .append(isPublic(key, value) ? value : ClientDataRedactor.OMITTED)
                     .append('\n'));
     return all.toString();
   }
 
-  private static String stripHookArguments(String command) {
-    return HOOK_ARGUMENTS.matcher(command).replaceFirst("[$1, ...]");
+  private static boolean isPublic(String key, String value) {
+    return value.isEmpty() || value.equals("[]") || SettingCatalog.isPublic(key);
   }
 
   private Settings readSettings() throws IOException {
     try {
       return SettingsFile.read(config);
     } catch (SettingsException e) {
-      throw new IOException(String.join("; ", e.problems()), e);
+      throw new IOException(
+          Files.isReadable(config)
+              ? "ssyncd --check explains the errors in " + e.describeLocations()
+              : config + " does not exist or is not readable",
+          e);
     }
   }
 
   private static String collectStatus(CliContext context) throws IOException {
     try {
       ObjectNode status = context.sendRequest(CliContext.newRequest("status")).result();
-      for (String examples : List.of("examples", "planned")) {
-        status.findParents(examples).forEach(its -> ((ObjectNode) its).remove(examples));
-      }
-      return JsonText.serialize(redact(status)) + "\n";
+      return JsonText.serialize(PublicStatus.of(status)) + "\n";
     } catch (ControlException e) {
       throw new IOException(e.getMessage(), e);
     }
   }
 
-  /** Removes sensitive text from every string of the JSON document, in place. */
-  private static JsonNode redact(JsonNode node) {
-    if (node instanceof ObjectNode object) {
-      object.properties().forEach(field -> field.setValue(redact(field.getValue())));
-    } else if (node instanceof ArrayNode array) {
-      for (int i = 0; i < array.size(); i++) {
-        array.set(i, redact(array.get(i)));
-      }
-    }
-    return node.isTextual() ? TextNode.valueOf(redact(node.asText())) : node;
-  }
-
-  private static String redact(String text) {
-    return Arrays.stream(text.split("\n", -1))
+  /** The log holds private text if it is from an earlier release, or has debug messages. */
+  private static String redact(String log) {
+    return Arrays.stream(log.split("\n", -1))
         .map(ClientDataRedactor::stripPrivateText)
-        .map(line -> SENSITIVE_LOG_TEXT_1_0.matcher(line).replaceFirst("$1(left out)"))
+        .map(
+            line ->
+                UNMARKED_PRIVATE_TEXT.matcher(line).replaceFirst("$1" + ClientDataRedactor.OMITTED))
         .collect(Collectors.joining("\n"));
   }
 

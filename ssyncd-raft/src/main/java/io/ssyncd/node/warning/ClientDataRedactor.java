@@ -74,7 +74,7 @@ public final class ClientDataRedactor {
   public static Warning redactForStatusPage(Warning warning) {
     WarningType entry = WarningCatalogue.find(warning.code()).orElse(null);
     if (entry != null && entry.definition().privacy() == WarningPrivacy.PUBLIC) {
-      return warning;
+      return new Warning(warning.code(), stripPrivateText(warning.text()), warning.fields());
     }
     Map<String, String> fields = new LinkedHashMap<>();
     for (WarningField field : new WarningField[] {WarningField.MEMBER, WarningField.SUBJECT}) {
