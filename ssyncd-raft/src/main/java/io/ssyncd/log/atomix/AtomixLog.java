@@ -276,8 +276,6 @@ public final class AtomixLog implements ReplicatedLog {
     // The log keeps its newest entry in memory, so a reused array would corrupt a follower's
     // log after the commit.
     return member
-        .proposals
-        .pipeline
         .submit(PendingOperation.forProposal(entry.clone(), tuning.proposalTimeout()))
         .thenApply(done -> new Committed(done.index(), Outcome.ofCode(done.result()[0] & 0xff)));
   }
@@ -292,8 +290,6 @@ public final class AtomixLog implements ReplicatedLog {
     // queries before it has applied its predecessor's entries, which violates section 8 of the Raft
     // paper.
     return member
-        .proposals
-        .pipeline
         .submit(PendingOperation.forReadBarrier(tuning.proposalTimeout()))
         .thenCompose(
             done ->

@@ -10,8 +10,11 @@ import io.ssyncd.log.atomix.formation.JoinDecision;
 import io.ssyncd.log.atomix.formation.JoinPolicy;
 import io.ssyncd.log.atomix.formation.PeerState;
 import io.ssyncd.log.atomix.formation.PeerStatePoller;
+import io.ssyncd.log.atomix.formation.SoleFounder;
 import io.ssyncd.log.atomix.formation.StateRequest;
+import io.ssyncd.log.atomix.net.Callers;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.peers.PeerAdmission;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.Membership;
@@ -24,6 +27,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.Set;
 import java.util.SortedSet;
 import java.util.concurrent.CompletableFuture;
@@ -47,11 +51,15 @@ final class ClusterBootstrap {
   /** The rounds that a founder waits for each founder with a lower name, to avoid duels. */
   private static final int ROUNDS_PER_RANK = 3;
 
+  /** A sole founder listens for this many probe intervals, in each of which former peers call. */
+  private static final int LISTENING_INTERVALS = 3;
+
   private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
   private final LogConfig config;
   private final Transport transport;
   private final Membership membership;
+  private final PeerAdmission admission;
   private final ClusterJoiner joiner;
   private final BackupInstaller backup;
   private final FatalErrorHandler halt;
@@ -63,6 +71,11 @@ final class ClusterBootstrap {
   /** Each peer's rejection of this host as a non-member, kept until that peer sends its state. */
   private final Map<String, String> rejections = new ConcurrentHashMap<>();
 
+  /** Null if there are peers to ask, or if a backup or pair mode asks for a new cluster. */
+  private final @Nullable SoleFounder soleFounder;
+
+  private final Duration listeningTime;
+  private OptionalLong listeningEndNanos = OptionalLong.empty();
   private int roundsWaited;
   private volatile @Nullable LogWarning ignoredBackup;
   private volatile @Nullable String waitReason;
@@ -71,6 +84,8 @@ final class ClusterBootstrap {
       LogConfig config,
       Transport transport,
       Membership membership,
+      PeerAdmission admission,
+      Duration probeInterval,
       ClusterJoiner joiner,
       FatalErrorHandler halt,
       FlushMonitor flushes,
@@ -82,6 +97,12 @@ final class ClusterBootstrap {
     this.backup = joiner.backup();
     this.halt = halt;
     this.thread = thread;
+    this.admission = admission;
+    listeningTime = probeInterval.multipliedBy(LISTENING_INTERVALS);
+    soleFounder =
+        config.members().size() == 1 && config.pairing().isEmpty() && backup.fingerprint() == 0
+            ? new SoleFounder()
+            : null;
     poller = new PeerStatePoller(config.member(), transport, flushes, joiner::handle);
     guard = new IdentityGuard(config.member(), membership, poller);
     if (joiner.hasJoined()) {
@@ -134,11 +155,29 @@ final class ClusterBootstrap {
     Set<String> members = new HashSet<>(membership.memberList().members().keySet());
     // The list may come from a peer that missed membership changes.
     members.addAll(config.members().keySet());
+    // The callers are read last, so they include every host that called while this member listened.
+    boolean listening = soleFounder != null && listenForCallers();
+    Set<String> callers = admission.contactCallers();
+    members.addAll(callers);
     var unused =
         poller
             .poll(members, StateRequest.QUERY)
-            .thenComposeAsync(responses -> act(members, responses), thread)
+            .thenComposeAsync(responses -> act(members, responses, callers, listening), thread)
             .whenComplete((done, error) -> onRoundEnded(error));
+  }
+
+  /** Returns whether a running former peer may not have called yet. */
+  private boolean listenForCallers() {
+    // IdentityMonitor changes this once the member has joined.
+    transport.callers().listenTo(Callers.Hosts.ALL);
+    if (listeningEndNanos.isEmpty()) {
+      if (transport.boundAddress() != null) {
+        listeningEndNanos = OptionalLong.of(System.nanoTime() + listeningTime.toNanos());
+      }
+      return true;
+    }
+    long endNanos = listeningEndNanos.getAsLong();
+    return System.nanoTime() - endNanos < 0 || transport.callers().hasOpenCallFromBefore(endNanos);
   }
 
   private void onRoundEnded(@Nullable Throwable error) {
@@ -152,7 +191,11 @@ final class ClusterBootstrap {
     }
   }
 
-  private CompletableFuture<Void> act(Set<String> polled, Map<String, PeerState> responses) {
+  private CompletableFuture<Void> act(
+      Set<String> polled,
+      Map<String, PeerState> responses,
+      Set<String> callers,
+      boolean listening) {
     PeerState own = responses.get(config.member());
     if (own == null) {
       return DONE;
@@ -169,6 +212,9 @@ final class ClusterBootstrap {
     JoinDecision decision =
         JoinPolicy.decide(
             config.member(), config.members().keySet(), responses, !rejections.isEmpty());
+    if (soleFounder != null) {
+      decision = soleFounder.review(decision, responses, callers, listening);
+    }
     if (decision instanceof JoinDecision.Join join) {
       return join(join, own, null);
     }

@@ -8,11 +8,13 @@ import io.ssyncd.log.atomix.formation.JoinPolicy;
 import io.ssyncd.log.atomix.formation.PeerState;
 import io.ssyncd.log.atomix.formation.PeerStatePoller;
 import io.ssyncd.log.atomix.formation.StateRequest;
+import io.ssyncd.log.atomix.net.Callers;
 import io.ssyncd.log.atomix.peers.PeerAdmission;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -36,6 +38,8 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>It reports the members that belong to another cluster.
+ *   <li>On a member that formed its cluster alone, it asks the callers whether they run the
+ *       member's former cluster.
  *   <li>On the leader of a cluster without an identity, it commits one once all members have
  *       reported their directory IDs.
  *   <li>It finds the member lists that are newer than the local one, and tells {@link
@@ -47,11 +51,15 @@ import org.slf4j.LoggerFactory;
 final class IdentityMonitor implements Runnable {
   private static final Logger log = LoggerFactory.getLogger(IdentityMonitor.class);
 
+  /** Members call twice a second, so a host that is silent for this long has stopped. */
+  private static final Duration CALLER_TIMEOUT = Duration.ofSeconds(5);
+
   private final LogConfig config;
   private final Membership membership;
   private final PeerAdmission admission;
   private final EmbeddedRaftServer raftServer;
   private final PeerStatePoller poller;
+  private final Callers callers;
   private final Predicate<String> isReachable;
   private final BooleanSupplier hasQuorum;
   private final AtomicBoolean checking = new AtomicBoolean();
@@ -60,6 +68,7 @@ final class IdentityMonitor implements Runnable {
   private volatile Set<String> rejected = Set.of();
 
   private volatile @Nullable String warning;
+  private volatile @Nullable String reasonNotToCommit;
   private volatile boolean restoredStateIsLost;
 
   /** Whether the cluster has had a second member at any time since this member started. */
@@ -71,12 +80,14 @@ final class IdentityMonitor implements Runnable {
       PeerAdmission admission,
       EmbeddedRaftServer raftServer,
       PeerStatePoller poller,
+      Callers callers,
       Predicate<String> isReachable,
       BooleanSupplier hasQuorum) {
     this.config = config;
     this.membership = membership;
     this.raftServer = raftServer;
     this.poller = poller;
+    this.callers = callers;
     this.isReachable = isReachable;
     this.admission = admission;
     this.hasQuorum = hasQuorum;
@@ -91,6 +102,14 @@ final class IdentityMonitor implements Runnable {
         : null;
   }
 
+  /**
+   * Returns why this member must commit nothing, or null. A reason lasts until the next start,
+   * because the former cluster may keep running when it is no longer reachable.
+   */
+  @Nullable String reasonNotToCommit() {
+    return reasonNotToCommit;
+  }
+
   /** Returns why requests to and from the member are refused, or null if they are not. */
   @Nullable String rejection(String member) {
     return rejected.contains(member)
@@ -102,7 +121,7 @@ final class IdentityMonitor implements Runnable {
    * @param nonMembers the addresses of hosts that keep connecting although they are not members
    */
   Optional<LogWarning> warning(List<String> nonMembers) {
-    String text = warning;
+    String text = reasonNotToCommit == null ? warning : reasonNotToCommit + ".";
     ClusterIdentity identity = membership.identities().identity();
     if (text == null && identity != null && !nonMembers.isEmpty()) {
       text = describeNonMembers(identity, String.join(", ", nonMembers));
@@ -119,14 +138,42 @@ final class IdentityMonitor implements Runnable {
           + ". They may still run the old cluster and accept changes. Stop them. To add such a"
           + " host, first move its data directory aside.";
     }
-    // A sole founder asks no peer whether a cluster exists. It cannot tell former peers from new
-    // hosts either, because it rejects their addresses before it reads a handshake.
-    if (identity.founders().size() == 1 && !hadOtherMembers && config.pairing().isEmpty()) {
+    if (hasAlwaysBeenAlone()) {
       return "%s formed this cluster alone, but these hosts keep connecting like members: %s. If they are new, add them, and if they were removed, stop them. If this member belonged to their cluster before it lost its data directory, two clusters now accept changes. In that case, stop this member, move its data directory aside, list all members in %s, and start it again."
           .formatted(
               config.member(), hosts, config.audience().choose("cluster.members", "members(...)"));
     }
     return null;
+  }
+
+  private boolean hasAlwaysBeenAlone() {
+    ClusterIdentity identity = membership.identities().identity();
+    return identity != null
+        && identity.founders().size() == 1
+        && identity.backup() == 0
+        && !hadOtherMembers
+        && config.pairing().isEmpty();
+  }
+
+  /** Returns the hosts that may be former peers, which were unreachable at the first start. */
+  private Set<String> findCallers() {
+    if (!raftServer.clusterJoiner().hasJoined()) {
+      return Set.of();
+    }
+    boolean inDoubt = hasAlwaysBeenAlone() && reasonNotToCommit == null;
+    callers.listenTo(inDoubt ? Callers.Hosts.TRUSTED : Callers.Hosts.NONE);
+    callers.forgetThoseSilentSince(System.nanoTime() - CALLER_TIMEOUT.toNanos());
+    return admission.contactCallers();
+  }
+
+  private void stopCommittingIfFormerClusterRuns(Map<String, PeerState> responses) {
+    Set<String> formerPeers = JoinPolicy.findRunningFormerCluster(config.member(), responses);
+    if (!formerPeers.isEmpty() && hasAlwaysBeenAlone() && reasonNotToCommit == null) {
+      reasonNotToCommit =
+          "%s formed a second cluster before its former peers %s reached it, so it accepts no more changes; to rejoin them, stop this member, move its data directory aside and start it again; to keep its data instead, stop them and restart this member"
+              .formatted(config.member(), String.join(" and ", formerPeers));
+      log.error("{}.", reasonNotToCommit);
+    }
   }
 
   @Override
@@ -141,8 +188,10 @@ final class IdentityMonitor implements Runnable {
     boolean lacksIdentity =
         membership.identities().identity() == null
             && raftServer.roleLeaderAndTerm().role() == Role.LEADER;
+    Set<String> callerNames = findCallers();
     boolean needed =
         lacksIdentity
+            || !callerNames.isEmpty()
             || warning != null
             || raftServer.clusterJoiner().awaitsTargetAfterRollback()
             || !hasQuorum.getAsBoolean()
@@ -152,6 +201,7 @@ final class IdentityMonitor implements Runnable {
       return;
     }
     members.add(config.member());
+    members.addAll(callerNames);
     if (!hasQuorum.getAsBoolean()) {
       members.addAll(config.members().keySet());
     }
@@ -173,6 +223,7 @@ final class IdentityMonitor implements Runnable {
     if (own == null) {
       return CompletableFuture.completedFuture(null);
     }
+    stopCommittingIfFormerClusterRuns(responses);
     List<String> voters = own.cluster().configuration().voters();
     responses.forEach(
         (name, peer) -> {

@@ -81,6 +81,8 @@ final class LocalMembership {
             config,
             transport,
             membership,
+            admission,
+            member.tuning.probeInterval(),
             raftServer.clusterJoiner(),
             halt,
             member.flushes,
@@ -93,6 +95,7 @@ final class LocalMembership {
             admission,
             raftServer,
             bootstrap.poller,
+            transport.callers(),
             peers::isReachable,
             () -> member.status().quorum());
     changeClient = new MemberChangeClient(config, member, transport);
@@ -123,6 +126,11 @@ final class LocalMembership {
   /** Never blocks. A member that has not been added yet does not count as removed. */
   boolean isRemoved() {
     return hasJoined() && (!membership.includesLocalMember() || rejectingPeer() != null);
+  }
+
+  /** See {@link IdentityMonitor#reasonNotToCommit}. */
+  @Nullable String reasonNotToCommit() {
+    return identityMonitor.reasonNotToCommit();
   }
 
   /** See {@link ReplicatedLog#isRefusedByBalancer}. */
@@ -207,6 +215,10 @@ final class LocalMembership {
    */
   @Nullable String describeWhyNotInCluster() {
     String self = config.member();
+    String superseded = reasonNotToCommit();
+    if (superseded != null) {
+      return superseded;
+    }
     if (!membership.includesLocalMember()) {
       return self
           + " was removed from the cluster and no longer replicates; to add it again, "

@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogListener;
 import io.ssyncd.log.LogStatus;
+import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
@@ -13,10 +14,12 @@ import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.base.PeriodicRaftTasks;
+import io.ssyncd.log.atomix.base.ProposalResponse;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.base.RaftRoleLeaderAndTerm;
 import io.ssyncd.log.atomix.base.ShutdownSequence;
 import io.ssyncd.log.atomix.base.SlowDiskTimers;
+import io.ssyncd.log.atomix.client.PendingOperation;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.guard.LeaderStickiness;
@@ -42,6 +45,7 @@ import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -205,6 +209,14 @@ final class LocalRaftMember {
     return membership.memberList().contains(name);
   }
 
+  /** Submits a proposal or a read barrier, unless this member must commit nothing. */
+  CompletableFuture<ProposalResponse.Success> submit(PendingOperation operation) {
+    String refusal = cluster.reasonNotToCommit();
+    return refusal == null
+        ? proposals.pipeline.submit(operation)
+        : CompletableFuture.failedFuture(new LogUnavailableException(refusal));
+  }
+
   boolean isOutdated(String name) {
     return transport.isOutdated(name);
   }
@@ -365,6 +377,7 @@ final class LocalRaftMember {
     String leader = raftState.leader();
     SlowDiskTimers timers = flushes.timers();
     if (leader == null
+        || cluster.reasonNotToCommit() != null
         || !lastContact.hadCommitProgressWithin(
             raftState.term(), maxCommitAge.plus(timers.allowance()))) {
       return false;

@@ -53,7 +53,8 @@ public enum ClusterWarning implements WarningType {
           + " other. Usually a majority started with empty directories or from a backup, and a"
           + " member of the old cluster has returned. No data was changed. A restored cluster, and"
           + " a member that formed a cluster alone, also raise it while other hosts keep connecting"
-          + " like members.",
+          + " like members. The latter accepts no more changes if those hosts run its former"
+          + " cluster.",
       "See [Choose one of two histories](../operations/backup.md#choose-one-of-two-histories)."),
   RELEASE_TOO_OLD(
       Severity.DEGRADED,

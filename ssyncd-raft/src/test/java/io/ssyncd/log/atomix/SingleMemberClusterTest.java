@@ -8,7 +8,6 @@ import static org.awaitility.Awaitility.await;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
@@ -144,36 +143,6 @@ class SingleMemberClusterTest {
 
     assertThatThrownBy(() -> start(founder))
         .hasMessageContainingAll("second cluster", "a, b", "a.damaged");
-  }
-
-  @Test
-  void founderThatLostItsDirectoryWarnsOfItsFormerCluster() throws Exception {
-    LogConfig alone =
-        new LogConfig("a", dir.resolve("a"), "grown", new TreeMap<>(Map.of("a", address(1))));
-    SortedMap<String, MemberAddress> both = new TreeMap<>(Map.of("a", address(1), "b", address(2)));
-    AtomixLog founder = start(alone);
-    await().atMost(Duration.ofSeconds(30)).until(() -> founder.status().quorum());
-    founder.addMember("b", address(2)).join();
-    AtomixLog added = start(new LogConfig("b", dir.resolve("b"), "grown", both));
-    awaitVoters(founder, 2);
-    propose(added, "before the loss");
-    assertThat(founder.warnings()).extracting(LogWarning::code).doesNotContain("cluster-differs");
-    founder.close();
-    Files.move(dir.resolve("a"), dir.resolve("lost"));
-
-    AtomixLog second = start(alone);
-    await()
-        .atMost(Duration.ofSeconds(30))
-        .untilAsserted(
-            () ->
-                assertThat(second.warnings().toString())
-                    .contains("cluster-differs", network.address(2), "list all members"));
-
-    second.close();
-    Files.move(dir.resolve("a"), dir.resolve("aside"));
-    AtomixLog repaired = start(new LogConfig("a", dir.resolve("a"), "grown", both));
-    await().atMost(Duration.ofSeconds(30)).until(() -> repaired.status().quorum());
-    assertThat(repaired.identity()).isEqualTo(added.identity());
   }
 
   @Test

@@ -68,6 +68,35 @@ class WipedMemberTest {
     }
   }
 
+  @Test
+  void wipedFounderThatListsOnlyItselfRejoins() {
+    try (DaemonCluster cluster =
+        ClusterSpec.inDirectory(dir)
+            .setMemberNames("lb1", "lb2")
+            .overrideConfiguredMembers("lb1", "lb1")
+            .enableTls()
+            .addFarm("f1", Farms.ONE_SERVICE)
+            .build()) {
+      TestClusterMember founder = cluster.startPounds().member("lb1").start();
+      TestClusterMember added = cluster.member("lb2");
+      cluster.awaitLeader().runCtl("member", "add", "lb2", added.raftHostAndPort()).assertSuccess();
+      added.start();
+      cluster.awaitLeader().pound("f1").simulateClientRequests("client-", SOME);
+      cluster.awaitSessionCount("f1", SOME);
+      String identity = added.status().orElseThrow().path("clusterIdentity").asText();
+      assertThat(identity).isNotEmpty();
+      founder.kill();
+      founder.deleteDataDirectory();
+
+      founder.start();
+
+      cluster.awaitSessionCount("f1", SOME);
+      assertThat(founder.status().orElseThrow().path("clusterIdentity").asText())
+          .isEqualTo(identity);
+      assertThat(founder.readDaemonLog()).containsOnlyOnce("formed a new cluster");
+    }
+  }
+
   /**
    * The member loses its Raft log and snapshots, but keeps the record of the log index that it had
    * acknowledged.

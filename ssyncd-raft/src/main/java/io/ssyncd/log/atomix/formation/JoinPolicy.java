@@ -187,6 +187,23 @@ public final class JoinPolicy {
     return Optional.empty();
   }
 
+  /**
+   * Returns the responding members of another cluster that counts this member as its own and has a
+   * majority without it. Returns an empty set if there is no such cluster.
+   *
+   * @param responses the members that responded, including the local one
+   */
+  public static Set<String> findRunningFormerCluster(
+      String self, Map<String, PeerState> responses) {
+    return new JoinPolicy(self, responses.keySet(), responses)
+        .findClusters().stream()
+            .filter(cluster -> !cluster.members().containsKey(self) && cluster.hasMajority())
+            .filter(cluster -> cluster.newest().cluster().memberList().contains(self))
+            .<Set<String>>map(cluster -> cluster.members().keySet())
+            .findFirst()
+            .orElse(Set.of());
+  }
+
   private JoinDecision join(Cluster cluster) {
     ClusterIdentity identity = cluster.identity();
     PeerState newest = cluster.newest();

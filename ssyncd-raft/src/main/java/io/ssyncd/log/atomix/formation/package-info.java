@@ -24,6 +24,9 @@
  *       before Raft starts, so a crash cannot split them.
  *   <li>A member without a log finds a cluster. It stores that cluster's identity. If it finds
  *       several, it joins the one with a majority, or waits.
+ *   <li>A member is configured alone. It first listens for former peers, and joins their cluster;
+ *       see {@link SoleFounder}. If they call only after it has formed a cluster, and have a
+ *       majority, it stops committing.
  *   <li>A majority has lost its logs, and all members respond. The longest remaining log continues,
  *       and may lack acknowledged writes. The members warn in their logs and change to a new
  *       identity, so the old directories are rejected if they return.

@@ -8,6 +8,7 @@ import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.ssyncd.log.Audience;
 import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import java.security.cert.CertificateException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -46,6 +47,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
   }
 
   private final HandshakeRequest handshakeRequest;
+  private final MemberEndpoint ownAddress;
   private final @Nullable Tls tls;
   private final KeyExchange.@Nullable ClientSide exchange;
   private final TransportCounters counters;
@@ -64,12 +66,14 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
 
   ClientHandshake(
       HandshakeRequest handshakeRequest,
+      MemberEndpoint ownAddress,
       PeerAuthentication authentication,
       TransportCounters counters,
       Audience audience,
       HandshakeCallback end) {
     SharedKey key = authentication.key();
     this.handshakeRequest = handshakeRequest;
+    this.ownAddress = ownAddress;
     this.tls = authentication.tls();
     this.exchange = key == null ? null : new KeyExchange.ClientSide(key, handshakeRequest);
     this.counters = counters;
@@ -208,6 +212,9 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
           handshakeResponse.isRejectedAsNonMember()
               ? addressNotAllowed
               : HandshakeResponse.rejection(handshakeResponse.text());
+      if (authenticated && handshakeResponse.asksForAddress()) {
+        var unused = context.writeAndFlush(CallerAddress.encode(ownAddress, context.alloc()));
+      }
       closeAfterRejection(context, authenticated ? handshakeResponse : untrustedResponse);
       return;
     }

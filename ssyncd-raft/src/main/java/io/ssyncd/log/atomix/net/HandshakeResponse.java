@@ -13,7 +13,8 @@ import io.ssyncd.log.format.ProtocolLevel;
  *   <li>the format version (1 byte)
  *   <li>the code (1 byte)
  *   <li>the text, with a one-byte length prefix
- *   <li>the responder's protocol level (1 byte), from level 6 on and only if it accepts
+ *   <li>the responder's protocol level (1 byte), from level 6 on, if it accepts or {@linkplain
+ *       #asksForAddress asks for the address}
  * </ul>
  *
  * @param code 0 if accepted, 1 if rejected, 2 if the requester is not a member, or 3 if the
@@ -45,6 +46,16 @@ record HandshakeResponse(int code, String text, int level) {
 
   boolean isRejectedAsNonMember() {
     return code == 2;
+  }
+
+  /** Returns this rejection of a non-member, with a request for a {@link CallerAddress}. */
+  HandshakeResponse askingForAddress() {
+    return new HandshakeResponse(code, text, ProtocolLevel.CURRENT);
+  }
+
+  /** Release 1.3.0 ignores this request. */
+  boolean asksForAddress() {
+    return isRejectedAsNonMember() && level > 0;
   }
 
   boolean isAccepted() {

@@ -8,8 +8,10 @@ import io.netty.channel.SimpleChannelInboundHandler;
 import io.netty.handler.codec.LengthFieldBasedFrameDecoder;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.ssyncd.log.SharedKey;
+import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.tls.internal.MemberName;
+import java.net.InetAddress;
 import java.security.cert.CertificateException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -44,10 +46,17 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private final Supplier<@Nullable JoinService> joinService;
   private final @Nullable Tls tls;
   private final @Nullable SharedKey key;
+  private final Callers.@Nullable Call call;
+  private final @Nullable HandshakeResponse deferredRejection;
   private @Nullable MemberName certifiedName;
   private @Nullable String peerName;
   private boolean handshakeAbandoned;
+  private boolean awaitsCallerAddress;
 
+  /**
+   * @param call receives the name and address of a rejected non-member, or is null
+   * @param deferredRejection the response to any handshake, if the peer's address is not allowed
+   */
   InboundConnection(
       TransportIdentity identity,
       MemberAddressBook addressBook,
@@ -59,7 +68,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       RejectedPeerLog rejectedPeerLog,
       InboundConnectionLimiter connectionLimiter,
       Supplier<@Nullable JoinService> joinService,
-      PeerAuthentication authentication) {
+      PeerAuthentication authentication,
+      Callers.@Nullable Call call,
+      @Nullable HandshakeResponse deferredRejection) {
     this.identity = identity;
     this.addressBook = addressBook;
     this.allowlist = allowlist;
@@ -72,6 +83,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     this.joinService = joinService;
     this.tls = authentication.tls();
     this.key = authentication.key();
+    this.call = call;
+    this.deferredRejection = deferredRejection;
   }
 
   void addHandlersToPipeline(Channel channel) {
@@ -165,6 +178,10 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   @Override
   protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
     String peer = peerName;
+    if (awaitsCallerAddress && call != null) {
+      readCallerAddress(context, call, in);
+      return;
+    }
     if (handshakeAbandoned) {
       return;
     }
@@ -204,7 +221,11 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     HandshakeResponse refusal = validateHandshake(context.channel(), handshake);
     if (refusal != null) {
       counters.rejectedHandshakes.increment();
-      sendRejectionAndClose(context, refusal);
+      if (call != null && refusal.isRejectedAsNonMember() && isFromCaller(handshake)) {
+        rejectAndAskForAddress(context, call, handshake.from(), refusal);
+      } else {
+        sendRejectionAndClose(context, refusal);
+      }
       return;
     }
     Channel older = connectionLimiter.registerMemberConnection(context.channel(), handshake.from());
@@ -215,6 +236,44 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     peerName = handshake.from();
     context.pipeline().replace("split", "frames", TransportFrame.newFrameDecoder());
     var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
+  }
+
+  private boolean isFromCaller(HandshakeRequest handshake) {
+    String from = handshake.from();
+    return handshake.cluster().equals(identity.cluster())
+        && handshake.to().equals(identity.self())
+        && !addressBook.contains(from)
+        && from.matches("\\P{Cntrl}+")
+        && (tls == null || (certifiedName != null && certifiedName.member().equals(from)));
+  }
+
+  /** The caller or the handshake timer closes the connection. */
+  private void rejectAndAskForAddress(
+      ChannelHandlerContext context,
+      Callers.Call recorded,
+      String name,
+      HandshakeResponse rejection) {
+    handshakeAbandoned = true;
+    awaitsCallerAddress = true;
+    InetAddress source = NettyChannels.remoteAddress(context.channel());
+    recorded.name = name;
+    // Release 1.3.0 reports no address, but most clusters use one port on all hosts.
+    recorded.address =
+        source == null
+            ? null
+            : new MemberEndpoint(source.getHostAddress(), identity.ownEndpoint().port());
+    rejectedPeerLog.warnOfRejection(context.channel(), rejection);
+    var unused = context.writeAndFlush(rejection.askingForAddress().encode(context.alloc()));
+  }
+
+  private void readCallerAddress(ChannelHandlerContext context, Callers.Call recorded, ByteBuf in) {
+    awaitsCallerAddress = false;
+    try {
+      recorded.address = CallerAddress.decode(in);
+    } catch (IllegalArgumentException e) {
+      rejectedPeerLog.warnOfFailedConnection(context.channel(), String.valueOf(e.getMessage()));
+    }
+    NettyChannels.close(context);
   }
 
   private void sendRejectionAndClose(ChannelHandlerContext context, HandshakeResponse rejection) {
@@ -228,6 +287,9 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
 
   private @Nullable HandshakeResponse validateHandshake(
       Channel channel, HandshakeRequest handshake) {
+    if (deferredRejection != null) {
+      return deferredRejection;
+    }
     if (handshake.isJoinRequest()) {
       return HandshakeResponse.rejection(
           identity.self() + " does not accept join requests at present");

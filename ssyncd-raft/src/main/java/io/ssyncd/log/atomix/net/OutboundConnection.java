@@ -543,7 +543,12 @@ final class OutboundConnection {
           HandshakeRequest hello =
               new HandshakeRequest(identity.cluster(), identity.self(), peerName);
           new ClientHandshake(
-                  hello, authentication, counters, identity.audience(), ConnectAttempt.this)
+                  hello,
+                  identity.ownEndpoint(),
+                  authentication,
+                  counters,
+                  identity.audience(),
+                  ConnectAttempt.this)
               .addHandlersToPipeline(newChannel);
         }
       };

@@ -65,6 +65,7 @@ public final class Transport {
   private final MemberAddressBook addressBook;
   private final PeerAddressAllowlist allowlist;
   private final NonMemberRejectionTracker rejections = new NonMemberRejectionTracker();
+  private final Callers callers = new Callers();
   private final Bootstrap bootstrap;
   private final AtomicBoolean certificateCheckPending = new AtomicBoolean();
   private final EventLoopGroup loops;
@@ -345,8 +346,12 @@ public final class Transport {
     // the handshake.
     HandshakeResponse addressRejection =
         joinService == null ? allowlist.rejectionIfAddressNotAllowed(channel) : null;
+    boolean authenticates = tls != null || authentication.key() != null;
+    Callers.Call call = callers.begin(addressRejection == null || authenticates, System.nanoTime());
     if (addressRejection != null) {
       counters.notAllowed.increment();
+    }
+    if (addressRejection != null && call == null) {
       counters.rejectedHandshakes.increment();
       rejectedPeerLog.warnOfRejection(channel, addressRejection);
       var unused =
@@ -359,7 +364,16 @@ public final class Transport {
       return;
     }
     connectionLimiter.onAccepted(channel);
-    var unused = channel.closeFuture().addListener(closed -> connectionLimiter.onClosed(channel));
+    var unused =
+        channel
+            .closeFuture()
+            .addListener(
+                closed -> {
+                  connectionLimiter.onClosed(channel);
+                  if (call != null) {
+                    callers.end(call, System.nanoTime());
+                  }
+                });
     new InboundConnection(
             identity,
             addressBook,
@@ -371,7 +385,9 @@ public final class Transport {
             rejectedPeerLog,
             connectionLimiter,
             () -> joinService,
-            authentication)
+            authentication,
+            call,
+            addressRejection)
         .addHandlersToPipeline(channel);
   }
 
@@ -461,6 +477,10 @@ public final class Transport {
   /** Returns the addresses of the hosts that are not members, but keep connecting like one. */
   public List<String> retryingNonMembers() {
     return rejectedPeerLog.nonMembers.addresses(System.nanoTime());
+  }
+
+  public Callers callers() {
+    return callers;
   }
 
   public TransportCounters counters() {

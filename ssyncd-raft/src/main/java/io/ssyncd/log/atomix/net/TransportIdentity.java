@@ -35,7 +35,12 @@ public record TransportIdentity(
   }
 
   MemberEndpoint listenEndpoint() {
-    return listen != null ? listen : Objects.requireNonNull(members.get(self));
+    return listen != null ? listen : ownEndpoint();
+  }
+
+  /** Returns the address at which the other members reach this one. */
+  MemberEndpoint ownEndpoint() {
+    return Objects.requireNonNull(members.get(self));
   }
 
   /**

@@ -29,7 +29,7 @@ import org.slf4j.LoggerFactory;
  * <p>Requests may also be sent to the configured members, to ask for their lists, and to the member
  * that was removed last. Its vote counts until the leader has changed the Raft configuration too.
  * Until then it may also have the only log that can win an election, see {@link
- * #setPossibleLeaders}.
+ * #setPossibleLeaders}. A sole founder may also send requests to its callers.
  */
 public final class PeerAdmission {
   private static final Logger log = LoggerFactory.getLogger(PeerAdmission.class);
@@ -45,6 +45,7 @@ public final class PeerAdmission {
 
   private Map<String, MemberAddress> beforeLastRemoval = Map.of();
   private Set<String> possibleLeaders = Set.of();
+  private Map<String, MemberEndpoint> callers = Map.of();
   private volatile Map<String, MemberAddress> admitted = Map.of();
 
   public PeerAdmission(
@@ -105,6 +106,16 @@ public final class PeerAdmission {
     }
   }
 
+  /** Allows requests to the transport's current callers, and returns their names. */
+  public synchronized Set<String> contactCallers() {
+    Map<String, MemberEndpoint> current = transport.callers().addresses();
+    if (!current.equals(callers)) {
+      callers = current;
+      update();
+    }
+    return current.keySet();
+  }
+
   private synchronized void update() {
     Map<String, MemberAddress> members = new TreeMap<>(membership.memberList().members());
     members.putAll(newestList().members());
@@ -119,6 +130,7 @@ public final class PeerAdmission {
     Map<String, MemberEndpoint> accepted = new TreeMap<>(contacts);
     accepted.keySet().retainAll(possibleLeaders);
     accepted.putAll(toEndpoints(members));
+    callers.forEach(contacts::putIfAbsent);
     transport.setMembers(accepted, contacts);
     prober.setMembers(members.keySet());
   }
