@@ -67,7 +67,7 @@ final class PairModeBackupStartup {
           "The master is unreachable, so this backup starts with its saved member list: {}",
           TerminalEscaper.escape(String.valueOf(e.getMessage())));
     }
-    node.savedOptions().withMembers(members).write(node.options().dataDir());
+    node.savedOptions().withCluster(identity, members).write(node.options().dataDir());
     return Optional.of(
         node.settingsForJoiningCluster(identity.cluster(), identity.member(), members));
   }
@@ -123,7 +123,9 @@ final class PairModeBackupStartup {
       Introduced response =
           sendJoinRequestToMaster(Optional.empty(), LocalHostInfo.defaultMemberName());
       if (response.code() == Introduced.Code.MEMBER) {
-        node.savedOptions().withMembers(response.members()).write(node.options().dataDir());
+        node.savedOptions()
+            .withCluster(new Identity(response.cluster(), response.name()), response.members())
+            .write(node.options().dataDir());
         return Optional.of(
             node.settingsForJoiningCluster(
                 response.cluster(), response.name(), response.members()));

@@ -49,7 +49,7 @@ record PairModeMemberConfig(
   /** Builds the configuration from local information, without contacting the other member. */
   static PairModeMemberConfig of(PairModeOptions options) throws PairModeStartupException {
     SavedPairModeOptions saved = SavedPairModeOptions.read(options.dataDir());
-    Optional<Identity> identity = readSavedMemberIdentity(options.dataDir());
+    Optional<Identity> identity = readSavedMemberIdentity(options.dataDir(), saved);
     SavedPairModeOptions savedOptions = mergeOptions(options, saved);
     Optional<MemberAddress> addressFromLog = readOwnAddressFromRaftLog(options.dataDir(), identity);
     Optional<MemberAddress> master =
@@ -66,7 +66,8 @@ record PairModeMemberConfig(
             savedOptions.insecure(),
             savedOptions.poundConfig(),
             savedOptions.poundSockets(),
-            savedOptions.members());
+            savedOptions.members(),
+            identity.map(Identity::text).stream().toList());
     return new PairModeMemberConfig(
         options,
         updated,
@@ -76,11 +77,14 @@ record PairModeMemberConfig(
         loadSharedKey(savedOptions, ownAddress, master));
   }
 
-  private static Optional<Identity> readSavedMemberIdentity(Path directory)
-      throws PairModeStartupException {
+  private static Optional<Identity> readSavedMemberIdentity(
+      Path directory, SavedPairModeOptions saved) throws PairModeStartupException {
     try {
       Optional<Identity> found = Identity.read(directory);
-      if (found.isPresent() && !SavedPairModeOptions.existsIn(directory)) {
+      // The cluster's name lets an operator delete a damaged file of options.
+      if (found.isPresent()
+          && !SavedPairModeOptions.existsIn(directory)
+          && !PairModeStartup.isGeneratedClusterName(found.get().cluster())) {
         throw new PairModeStartupException(
             ExitCode.CONFIGURATION,
             "The data directory "
@@ -91,6 +95,13 @@ record PairModeMemberConfig(
                 + found.get().cluster()
                 + ", which was started from a configuration file. Use --data-dir to give pair mode"
                 + " another directory.");
+      }
+      List<String> expected = saved.identities();
+      if (found.isPresent() && !expected.isEmpty() && !expected.contains(found.get().text())) {
+        throw new PairModeStartupException(
+            ExitCode.CONFIGURATION,
+            "%s is damaged, so this member does not start. It should contain [%s], on two lines and without the comma. Correct the file."
+                .formatted(directory.resolve("identity"), expected.get(expected.size() - 1)));
       }
       return found;
     } catch (IOException | LogRefusedException e) {
@@ -112,7 +123,8 @@ record PairModeMemberConfig(
         insecure,
         options.poundConfigPathPattern().or(saved::poundConfig),
         options.poundSocketDirectory().or(saved::poundSockets),
-        saved.members());
+        saved.members(),
+        saved.identities());
   }
 
   /** Returns this member's address according to the membership stored with the Raft log. */

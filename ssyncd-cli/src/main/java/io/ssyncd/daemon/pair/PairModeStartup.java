@@ -145,9 +145,13 @@ public final class PairModeStartup {
     Settings settings = memberConfig.settingsForNewCluster(cluster, name);
     memberConfig
         .savedOptions()
-        .withMembers(new TreeMap<>())
+        .withCluster(new Identity(cluster, name), new TreeMap<>())
         .write(memberConfig.options().dataDir());
     return settings;
+  }
+
+  static boolean isGeneratedClusterName(String cluster) {
+    return cluster.matches("pair-[0-9a-f]{" + 2 * ID_BYTES + "}");
   }
 
   private static String randomClusterName() {

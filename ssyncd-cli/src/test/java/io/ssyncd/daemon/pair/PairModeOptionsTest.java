@@ -5,12 +5,17 @@ import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
 
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogConfig.MemberAddress;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.internal.Identity;
 import io.ssyncd.session.Feed;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Arrays;
+import java.util.List;
 import java.util.Optional;
 import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
@@ -170,13 +175,83 @@ class PairModeOptionsTest {
             false,
             Optional.of("/etc/pound/%s.cfg"),
             Optional.of(Path.of("/tmp")),
-            members);
+            members,
+            List.of("cluster = pair-1, member = lb2"));
     all.write(dir);
     assertThat(SavedPairModeOptions.read(dir)).isEqualTo(all);
     Files.writeString(dir.resolve("pair"), "members { a = [");
     assertThatExceptionOfType(PairModeStartupException.class)
         .isThrownBy(() -> SavedPairModeOptions.read(dir))
         .withMessageContaining(dir.resolve("pair").toString());
+  }
+
+  /** Starts a master up to the point at which it would open its data directory. */
+  private Identity prepareMaster() throws Exception {
+    LogConfig log =
+        PairModeStartup.prepareToCreateOrJoinCluster(pair("-M", "--bind", "127.0.0.1"), () -> {})
+            .orElseThrow()
+            .node()
+            .log();
+    return new Identity(log.cluster(), log.member());
+  }
+
+  private void assertRefused(Path file, byte[] damaged) throws Exception {
+    Files.write(file, damaged);
+    assertThatExceptionOfType(PairModeStartupException.class)
+        .as(new String(damaged, StandardCharsets.ISO_8859_1))
+        .isThrownBy(() -> PairModeMemberConfig.of(pair("-M")))
+        .withMessageContaining(file.toString());
+  }
+
+  @ParameterizedTest
+  @CsvSource({"pair", "identity"})
+  void refusesAFileThatIsAlteredOrTruncated(String name) throws Exception {
+    prepareMaster().write(dir.resolve("data"));
+    Path file = dir.resolve("data").resolve(name);
+    byte[] intact = Files.readAllBytes(file);
+    // The identity means the same without its last line feed.
+    for (int at = 0; at < intact.length - 1; at++) {
+      byte[] flipped = intact.clone();
+      flipped[at] ^= (byte) (1 << (at % 8));
+      assertRefused(file, flipped);
+      assertRefused(file, Arrays.copyOf(intact, at));
+    }
+  }
+
+  @Test
+  void startsAgainAfterAPromotionThatEndedBeforeItStoredTheNewNames() throws Exception {
+    Identity old = prepareMaster();
+    old.write(dir.resolve("data"));
+    assertThat(prepareMaster()).isNotEqualTo(old);
+
+    assertThat(PairModeMemberConfig.of(pair("-M")).identity()).contains(old);
+  }
+
+  @Test
+  void startsAgainAfterTheOperatorDeletedDamagedOptions() throws Exception {
+    Identity stored = prepareMaster();
+    stored.write(dir.resolve("data"));
+    Files.delete(dir.resolve("data/pair"));
+
+    assertThat(prepareMaster().member()).isEqualTo(stored.member());
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "'# how ssyncd was started here; ssyncd writes this'",
+    "'# Saved options of pair mode. ssyncd overwrites this file.'"
+  })
+  void opensTheFilesOfEarlierReleasesAndProtectsThemFromThenOn(String header) throws Exception {
+    Path data = Files.createDirectories(dir.resolve("data"));
+    Files.writeString(data.resolve("pair"), header + "\npound-sockets = \"/run\"\n");
+    Files.writeString(data.resolve("identity"), "cluster = pair-1\nmember = lb1\n");
+
+    assertThat(prepareMaster().member()).isEqualTo("lb1");
+
+    assertThat(SavedPairModeOptions.read(data).poundSockets()).contains(Path.of("/run"));
+    assertRefused(
+        data.resolve("identity"),
+        "cluster = pair-1\nmember = lb3\n".getBytes(StandardCharsets.UTF_8));
   }
 
   /**
