@@ -71,13 +71,14 @@ final class DemoNode implements AutoCloseable {
       String name, SortedMap<String, LogConfig.MemberAddress> members, Feed feed, Path directory) {
     LogConfig logConfig =
         new LogConfig(
-            name,
-            directory.resolve("log"),
-            "demo",
-            members,
-            Duration.ofMillis(500),
-            Duration.ofMillis(100),
-            Durability.OS);
+                name,
+                directory.resolve("log"),
+                "demo",
+                members,
+                Duration.ofMillis(500),
+                Duration.ofMillis(100),
+                Durability.OS)
+            .withPlainText();
     return new NodeConfig(
         directory,
         logConfig,

@@ -499,7 +499,7 @@ public final class ClusterMember implements AutoCloseable {
 
     /** Uses neither encryption nor authentication. Only do this on a network that you trust. */
     public Builder plainText() {
-      security = UnaryOperator.identity();
+      security = LogConfig::withPlainText;
       return this;
     }
 

@@ -11,7 +11,8 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 
 /**
- * The configuration of one member's replicated log.
+ * The configuration of one member's replicated log. A log starts only with {@link #withTls}, {@link
+ * #withKey} or {@link #withPlainText}.
  *
  * @param member this member's name, a key of {@code members}
  * @param directory a directory used only by this log, created if missing
@@ -30,6 +31,8 @@ import java.util.TreeMap;
  * @param listen the local address to listen on, or empty to use this member's address in {@code
  *     members}
  * @param audience whether messages name the daemon's settings and commands, or Java methods
+ * @param plainText whether members may communicate without authentication, if there are neither
+ *     certificates nor a key
  */
 public record LogConfig(
     String member,
@@ -44,7 +47,8 @@ public record LogConfig(
     Optional<Pairing> pairing,
     Optional<SharedKey> key,
     Optional<MemberAddress> listen,
-    Audience audience) {
+    Audience audience,
+    boolean plainText) {
 
   /** The maximum cluster size. It also bounds the size of the stored member list. */
   public static final int MAX_MEMBERS = 31;
@@ -73,7 +77,7 @@ public record LogConfig(
   }
 
   /**
-   * Creates a configuration without TLS that accepts connections only from the members' addresses.
+   * Creates a configuration that accepts connections only from the members' addresses.
    *
    * @hidden
    */
@@ -98,7 +102,8 @@ public record LogConfig(
         Optional.empty(),
         Optional.empty(),
         Optional.empty(),
-        Audience.OPERATOR);
+        Audience.OPERATOR,
+        /* plainText= */ false);
   }
 
   /** Creates a configuration with the daemon's default timeouts and {@link Durability#FSYNC}. */
@@ -110,6 +115,28 @@ public record LogConfig(
   /** Returns a copy that uses mutual TLS. */
   public LogConfig withTls(TlsFiles files) {
     return copyWithNetworkSettings(Optional.of(files), allow, pairing, key, listen);
+  }
+
+  /**
+   * Returns a copy that needs neither encryption nor authentication. Only do this on a network that
+   * you trust. Certificates or a key still apply if they are set.
+   */
+  public LogConfig withPlainText() {
+    return new LogConfig(
+        member,
+        directory,
+        cluster,
+        members,
+        electionTimeout,
+        heartbeat,
+        durability,
+        tls,
+        allow,
+        pairing,
+        key,
+        listen,
+        audience,
+        /* plainText= */ true);
   }
 
   /** Returns a copy that also accepts connections from the given address ranges. */
@@ -154,7 +181,8 @@ public record LogConfig(
         pairing,
         key,
         listen,
-        readers);
+        readers,
+        plainText);
   }
 
   private LogConfig copyWithNetworkSettings(
@@ -176,7 +204,8 @@ public record LogConfig(
         pairingConfig,
         sharedKey,
         listenAddress,
-        audience);
+        audience,
+        plainText);
   }
 
   /**

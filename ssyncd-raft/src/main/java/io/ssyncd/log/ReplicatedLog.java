@@ -38,13 +38,14 @@ public interface ReplicatedLog extends AutoCloseable {
   void start(StateMachine machine, LogListener listener) throws LogRefusedException;
 
   /**
-   * Refuses this release's first start on the log's directory while a reachable member runs a
-   * release that it cannot work with. {@link #start} does that too, so call this only if other
-   * files would change before it. Changes no file, and blocks for at most some seconds.
+   * Refuses a configuration that has not chosen between authentication and plain text. Also refuses
+   * this release's first start on the log's directory while a reachable member runs a release that
+   * it cannot work with. {@link #start} does that too, so call this only if other files would
+   * change before it. Changes no file, and blocks for at most some seconds.
    *
    * @hidden
    */
-  default void refuseOutdatedMembers() throws LogRefusedException {}
+  default void checkBeforeStart() throws LogRefusedException {}
 
   /**
    * Returns whether the member is rejected because its release is too old. Never blocks.

@@ -173,13 +173,14 @@ public final class SyncNode implements AutoCloseable {
    * Opens the data directory and joins the cluster, without waiting for a leader.
    *
    * @throws LogRefusedException if the data directory or network address is unusable, the cluster
-   *     rejects this member, or another member's release is too old
+   *     rejects this member, another member's release is too old, or the {@code LogConfig} has no
+   *     TLS, key or choice of plain text
    */
   public void start() throws LogRefusedException {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("This SyncNode has already been started.");
     }
-    raft.refuseOutdatedMembers();
+    raft.checkBeforeStart();
     List<EndpointFactory> factories = endpoints;
     MemberContext context = openContext(factories);
     NodeComponents created =

@@ -103,13 +103,14 @@ public final class LogCluster implements AutoCloseable {
 
   public LogConfig config(String name, String cluster) {
     return new LogConfig(
-        name,
-        directory.resolve(name),
-        cluster,
-        addresses,
-        electionTimeout,
-        Duration.ofMillis(100),
-        Durability.OS);
+            name,
+            directory.resolve(name),
+            cluster,
+            addresses,
+            electionTimeout,
+            Duration.ofMillis(100),
+            Durability.OS)
+        .withPlainText();
   }
 
   /**
@@ -130,13 +131,14 @@ public final class LogCluster implements AutoCloseable {
     }
     LogConfig like = config(names().get(0));
     return new LogConfig(
-        name,
-        directory.resolve(name),
-        like.cluster(),
-        known,
-        like.electionTimeout(),
-        like.heartbeat(),
-        like.durability());
+            name,
+            directory.resolve(name),
+            like.cluster(),
+            known,
+            like.electionTimeout(),
+            like.heartbeat(),
+            like.durability())
+        .withPlainText();
   }
 
   /** Starts a member with a custom configuration. */

@@ -54,13 +54,14 @@ public final class LoopbackCluster implements AutoCloseable {
   /** Returns the log configuration of the named member. */
   public LogConfig config(String name) {
     return new LogConfig(
-        name,
-        directory.resolve(name).resolve("log"),
-        "loopback",
-        addresses,
-        Duration.ofMillis(500),
-        Duration.ofMillis(100),
-        Durability.OS);
+            name,
+            directory.resolve(name).resolve("log"),
+            "loopback",
+            addresses,
+            Duration.ofMillis(500),
+            Duration.ofMillis(100),
+            Durability.OS)
+        .withPlainText();
   }
 
   /** Creates an unstarted log for the named member, on real threads. */

@@ -43,13 +43,14 @@ public class ControlDispatcherTest {
     members.put("a", new LogConfig.MemberAddress("127.0.0.1", 1, false));
     LogConfig log =
         new LogConfig(
-            "a",
-            dir,
-            "test",
-            members,
-            Duration.ofMillis(500),
-            Duration.ofMillis(100),
-            Durability.OS);
+                "a",
+                dir,
+                "test",
+                members,
+                Duration.ofMillis(500),
+                Duration.ofMillis(100),
+                Durability.OS)
+            .withPlainText();
     NodeConfig config =
         new NodeConfig(
             dir,

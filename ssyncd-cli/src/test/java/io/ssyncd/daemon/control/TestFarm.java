@@ -59,13 +59,14 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
     }
     LogConfig log =
         new LogConfig(
-            "a",
-            dir.resolve("log"),
-            "test",
-            members,
-            Duration.ofMillis(500),
-            Duration.ofMillis(100),
-            Durability.OS);
+                "a",
+                dir.resolve("log"),
+                "test",
+                members,
+                Duration.ofMillis(500),
+                Duration.ofMillis(100),
+                Durability.OS)
+            .withPlainText();
     NodeConfig config =
         new NodeConfig(
             dir,

@@ -144,6 +144,7 @@ class DirectoryClusterServiceTest {
 
   private LogConfig logConfig(String name) {
     return new LogConfig(name, root.resolve(name).resolve("raft"), "test", members)
+        .withPlainText()
         .withTls(TlsFiles.in(root, name));
   }
 

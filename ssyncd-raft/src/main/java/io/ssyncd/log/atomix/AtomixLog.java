@@ -167,7 +167,13 @@ public final class AtomixLog implements ReplicatedLog {
    * @hidden
    */
   @Override
-  public void refuseOutdatedMembers() throws LogRefusedException {
+  public void checkBeforeStart() throws LogRefusedException {
+    if (config.tls().isEmpty() && sharedKey().isEmpty() && !config.plainText()) {
+      throw new LogRefusedException(
+          "This member does not start, because its traffic would be neither encrypted nor"
+              + " authenticated. Call withTls(...) on its LogConfig, or withPlainText() on a"
+              + " network that you trust.");
+    }
     if (membersChecked || FirstStartCheck.hasPassed(config)) {
       return;
     }
@@ -199,7 +205,7 @@ public final class AtomixLog implements ReplicatedLog {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
-    refuseOutdatedMembers();
+    checkBeforeStart();
     refuseSecondClusterAfterRecovery();
     LocalRaftMember member = openMember(machine, listener);
     member.peers.setLocalStatusMessage(statusMessage);
@@ -783,12 +789,15 @@ public final class AtomixLog implements ReplicatedLog {
     return endpoints;
   }
 
+  private Optional<SharedKey> sharedKey() {
+    return config.key().or(() -> config.pairing().flatMap(LogConfig.Pairing::key));
+  }
+
   private Transport createTransport(TransportIdentity identity) throws CredentialsException {
     if (config.tls().isPresent()) {
       return Transport.withTls(identity, config.allow(), config.tls().get(), partitionFilter);
     }
-    Optional<SharedKey> key =
-        config.key().or(() -> config.pairing().flatMap(LogConfig.Pairing::key));
+    Optional<SharedKey> key = sharedKey();
     return key.isPresent()
         ? Transport.withSharedKey(identity, config.allow(), key.get(), partitionFilter)
         : new Transport(identity, config.allow(), partitionFilter);

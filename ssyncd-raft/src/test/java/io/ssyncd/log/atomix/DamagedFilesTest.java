@@ -71,13 +71,15 @@ class DamagedFilesTest {
 
   private static LogConfig withDirectory(LogConfig config, Path dataDirectory) {
     return new LogConfig(
-        config.member(),
-        dataDirectory,
-        config.cluster(),
-        config.members(),
-        Duration.ofMillis(100), // Short timeouts are safe because the cluster has only one member.
-        Duration.ofMillis(20),
-        Durability.FSYNC);
+            config.member(),
+            dataDirectory,
+            config.cluster(),
+            config.members(),
+            Duration.ofMillis(
+                100), // Short timeouts are safe because the cluster has only one member.
+            Duration.ofMillis(20),
+            Durability.FSYNC)
+        .withPlainText();
   }
 
   private static List<String> names(Path dataDirectory) throws IOException {

@@ -112,7 +112,8 @@ final class FaultyCluster implements AutoCloseable {
     PowerLossDisk disk = new PowerLossDisk(home);
     AtomixLog log =
         new AtomixLog(
-            new LogConfig(name, home, "random", addresses, ELECTION, HEARTBEAT, Durability.FSYNC),
+            new LogConfig(name, home, "random", addresses, ELECTION, HEARTBEAT, Durability.FSYNC)
+                .withPlainText(),
             TUNING,
             network,
             disk);

@@ -46,13 +46,14 @@ class InterruptedSnapshotTest {
 
   private LogConfig configFor(Path where) {
     return new LogConfig(
-        baseConfig.member(),
-        where,
-        baseConfig.cluster(),
-        baseConfig.members(),
-        baseConfig.electionTimeout(),
-        baseConfig.heartbeat(),
-        Durability.FSYNC);
+            baseConfig.member(),
+            where,
+            baseConfig.cluster(),
+            baseConfig.members(),
+            baseConfig.electionTimeout(),
+            baseConfig.heartbeat(),
+            Durability.FSYNC)
+        .withPlainText();
   }
 
   /**

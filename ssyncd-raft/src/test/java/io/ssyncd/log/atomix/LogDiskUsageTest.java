@@ -143,13 +143,14 @@ class LogDiskUsageTest {
   private LogConfig singleMemberConfig() {
     LogConfig baseConfig = new LogCluster(directory, 1, unused -> null, unused -> {}).config("m1");
     return new LogConfig(
-        baseConfig.member(),
-        directory.resolve("log"),
-        baseConfig.cluster(),
-        baseConfig.members(),
-        baseConfig.electionTimeout(),
-        baseConfig.heartbeat(),
-        Durability.OS);
+            baseConfig.member(),
+            directory.resolve("log"),
+            baseConfig.cluster(),
+            baseConfig.members(),
+            baseConfig.electionTimeout(),
+            baseConfig.heartbeat(),
+            Durability.OS)
+        .withPlainText();
   }
 
   private static HttpSession session(int key, long atMs) {

@@ -50,13 +50,14 @@ class MemberShutdownTest {
         new LogConfig.MemberAddress(host, LoopbackNetwork.PORT, false);
     LogConfig config =
         new LogConfig(
-            NAME,
-            directory,
-            "end",
-            new TreeMap<>(Map.of(NAME, address)),
-            Duration.ofMillis(500),
-            Duration.ofMillis(100),
-            Durability.OS);
+                NAME,
+                directory,
+                "end",
+                new TreeMap<>(Map.of(NAME, address)),
+                Duration.ofMillis(500),
+                Duration.ofMillis(100),
+                Durability.OS)
+            .withPlainText();
     LogFiles files = new LogFiles(config);
     files.ensureWritableDirectory();
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(directory);

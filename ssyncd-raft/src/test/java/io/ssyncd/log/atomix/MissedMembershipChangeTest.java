@@ -265,13 +265,14 @@ class MissedMembershipChangeTest {
     LogConfig like = cluster.config("m1");
     return cluster.start(
         new LogConfig(
-            name,
-            directory.resolve(name),
-            like.cluster(),
-            new TreeMap<>(current),
-            like.electionTimeout(),
-            like.heartbeat(),
-            like.durability()));
+                name,
+                directory.resolve(name),
+                like.cluster(),
+                new TreeMap<>(current),
+                like.electionTimeout(),
+                like.heartbeat(),
+                like.durability())
+            .withPlainText());
   }
 
   private void replace(String old, String added) throws Exception {

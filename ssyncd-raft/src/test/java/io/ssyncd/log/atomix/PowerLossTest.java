@@ -104,13 +104,14 @@ public class PowerLossTest {
 
   private static LogConfig withFsync(LogConfig config) {
     return new LogConfig(
-        config.member(),
-        config.directory(),
-        config.cluster(),
-        config.members(),
-        config.electionTimeout(),
-        config.heartbeat(),
-        Durability.FSYNC);
+            config.member(),
+            config.directory(),
+            config.cluster(),
+            config.members(),
+            config.electionTimeout(),
+            config.heartbeat(),
+            Durability.FSYNC)
+        .withPlainText();
   }
 
   private static Path shadowOf(Path live) {

@@ -67,6 +67,7 @@ class SingleMemberClusterTest {
             Duration.ofMillis(500),
             Duration.ofMillis(100),
             Durability.OS)
+        .withPlainText()
         .withPairing(new LogConfig.Pairing(Optional.empty(), forceNewCluster));
   }
 
@@ -134,7 +135,8 @@ class SingleMemberClusterTest {
   @Test
   void founderWithADamagedLogFormsNoSecondCluster() throws Exception {
     LogConfig founder =
-        new LogConfig("a", dir.resolve("a"), "grown", new TreeMap<>(Map.of("a", address(1))));
+        new LogConfig("a", dir.resolve("a"), "grown", new TreeMap<>(Map.of("a", address(1))))
+            .withPlainText();
     AtomixLog log = start(founder);
     await().atMost(Duration.ofSeconds(30)).until(() -> log.status().quorum());
     log.addMember("b", address(2)).join();

@@ -27,13 +27,14 @@ class TwoDamagedMembersTest {
 
   private static LogConfig withFsync(LogConfig config) {
     return new LogConfig(
-        config.member(),
-        config.directory(),
-        config.cluster(),
-        config.members(),
-        config.electionTimeout(),
-        config.heartbeat(),
-        Durability.FSYNC);
+            config.member(),
+            config.directory(),
+            config.cluster(),
+            config.members(),
+            config.electionTimeout(),
+            config.heartbeat(),
+            Durability.FSYNC)
+        .withPlainText();
   }
 
   private void flipBitInLog(String member) throws Exception {

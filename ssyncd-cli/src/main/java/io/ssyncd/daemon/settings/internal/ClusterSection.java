@@ -194,7 +194,8 @@ final class ClusterSection {
                 Durability.FSYNC)
             .withAllow(allow);
     LogConfig plain = listen.map(base::withListen).orElse(base);
-    return Optional.of(tls.map(plain::withTls).or(() -> key.map(plain::withKey)).orElse(plain));
+    return Optional.of(
+        tls.map(plain::withTls).or(() -> key.map(plain::withKey)).orElseGet(plain::withPlainText));
   }
 
   /** Declares a Raft timer, whose default depends on {@link #TIMERS}. */

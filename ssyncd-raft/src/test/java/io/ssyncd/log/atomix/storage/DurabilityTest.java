@@ -304,13 +304,14 @@ public class DurabilityTest {
 
   private static LogConfig withDurability(LogConfig config, Durability durability) {
     return new LogConfig(
-        config.member(),
-        config.directory(),
-        config.cluster(),
-        config.members(),
-        config.electionTimeout(),
-        config.heartbeat(),
-        durability);
+            config.member(),
+            config.directory(),
+            config.cluster(),
+            config.members(),
+            config.electionTimeout(),
+            config.heartbeat(),
+            durability)
+        .withPlainText();
   }
 
   @Test
