@@ -79,15 +79,7 @@ final class DemoNode implements AutoCloseable {
                 Duration.ofMillis(100),
                 Durability.OS)
             .withPlainText();
-    return new NodeConfig(
-        directory,
-        logConfig,
-        List.of(feed),
-        new NodeConfig.Promotion(
-            List.of(), Optional.empty(), Duration.ofSeconds(10), NodeConfig.Gate.PRIORITY),
-        new NodeConfig.Limits(1_000_000, 1_000),
-        NodeConfig.DIGEST_EVERY,
-        List.of());
+    return new NodeConfig(directory, logConfig, List.of(feed));
   }
 
   String name() {

@@ -68,33 +68,6 @@ public record NodeConfig(
   }
 
   /**
-   * Creates a configuration in which a member writes replicated records to its proxy and kernel
-   * only when it becomes the leader, and never as a follower.
-   *
-   * @hidden
-   */
-  public NodeConfig(
-      Path dataDirectory,
-      LogConfig log,
-      List<Feed> feeds,
-      Promotion promotion,
-      Limits limits,
-      Duration digestEvery,
-      List<Warning> warnings) {
-    this(
-        dataDirectory,
-        log,
-        feeds,
-        promotion,
-        limits,
-        digestEvery,
-        Materialise.ON_PROMOTION,
-        CLOCK_LIMIT,
-        warnings,
-        COMMIT_INTERVAL);
-  }
-
-  /**
    * Creates a configuration with default limits and timeouts, and without a VIP. A new leader first
    * writes the replicated records to its proxy and kernel. It then starts to replicate local
    * changes.
@@ -107,7 +80,10 @@ public record NodeConfig(
         new Promotion(List.of(), Optional.empty(), Promotion.DEADLINE, Gate.PRIORITY),
         Limits.of(Map.of()),
         DIGEST_EVERY,
-        List.of());
+        Materialise.ON_PROMOTION,
+        CLOCK_LIMIT,
+        List.of(),
+        COMMIT_INTERVAL);
   }
 
   /**

@@ -2,7 +2,6 @@ package io.ssyncd.cli.response;
 
 import io.ssyncd.cli.response.RecordResponses.RecordCountView;
 import io.ssyncd.cli.response.ResponseJson.Inline;
-import io.ssyncd.source.pair.ImportReport.Counts;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -22,13 +21,27 @@ public record ImportResponse(
     long seconds,
     boolean complete,
     String completeBy,
-    @Inline Map<String, Counts> countsByKind,
+    @Inline Map<String, LegacyMessageCounts> countsByKind,
     long clearsIgnored,
     long absent,
     long tableFull,
     MasterTime time,
     List<RecordCountView> scopes,
     List<String> notes) {
+
+  /** Counts the master's messages for one record kind by their outcome. */
+  public record LegacyMessageCounts(
+      long frames,
+      long added,
+      long updated,
+      long unchanged,
+      long thinned,
+      long older,
+      long expired,
+      long removed,
+      long held,
+      long kept,
+      Map<String, Long> refused) {}
 
   public record MasterTime(
       int jiffiesPerSecond,

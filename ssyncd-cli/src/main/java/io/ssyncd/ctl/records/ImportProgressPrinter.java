@@ -3,6 +3,7 @@ package io.ssyncd.ctl.records;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.ImportResponse;
+import io.ssyncd.cli.response.ImportResponse.LegacyMessageCounts;
 import io.ssyncd.cli.response.RecordResponses.RecordCountView;
 import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.client.CliContext;
@@ -10,7 +11,6 @@ import io.ssyncd.ctl.client.ControlClient;
 import io.ssyncd.ctl.terminal.Terminal;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
-import io.ssyncd.source.pair.ImportReport.Counts;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -141,7 +141,8 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
                 report.seconds(),
                 report.complete() ? "all records received" : "transfer INCOMPLETE"));
     for (String kind : List.of("http", "recent")) {
-      Counts counts = report.countsByKind().getOrDefault(kind, ResponseJson.empty(Counts.class));
+      LegacyMessageCounts counts =
+          report.countsByKind().getOrDefault(kind, ResponseJson.empty(LegacyMessageCounts.class));
       lines.add(
           "%s: %d messages: %d added, %d updated, %d unchanged, %d skipped refreshes, %d outdated, %d expired"
               .formatted(

@@ -2,6 +2,7 @@ package io.ssyncd.daemon.legacy;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.ImportResponse;
+import io.ssyncd.cli.response.ImportResponse.LegacyMessageCounts;
 import io.ssyncd.cli.response.ImportResponse.MasterTime;
 import io.ssyncd.cli.response.RecordResponses.RecordCountView;
 import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
@@ -18,7 +19,6 @@ import io.ssyncd.source.pair.DumpEnd;
 import io.ssyncd.source.pair.ImportOptions;
 import io.ssyncd.source.pair.ImportOverException;
 import io.ssyncd.source.pair.ImportReport;
-import io.ssyncd.source.pair.ImportReport.Counts;
 import io.ssyncd.source.pair.ImportRun;
 import io.ssyncd.source.pair.ImportRun.End;
 import io.ssyncd.source.pair.ImportRun.Until;
@@ -203,8 +203,8 @@ public final class ImportHandler implements ControlHandler {
                 scopes.add(
                     new RecordCountView(
                         scope.kind().word(), scope.name(), count, Optional.empty())));
-    Map<String, Counts> counts = new LinkedHashMap<>();
-    report.counts().forEach((kind, each) -> counts.put(kind.word(), each));
+    Map<String, LegacyMessageCounts> counts = new LinkedHashMap<>();
+    report.counts().forEach((kind, each) -> counts.put(kind.word(), toView(each)));
     return new ImportResponse(
         1,
         report.master(),
@@ -221,6 +221,21 @@ public final class ImportHandler implements ControlHandler {
         toView(report.time()),
         scopes,
         report.notes());
+  }
+
+  private static LegacyMessageCounts toView(ImportReport.Counts counts) {
+    return new LegacyMessageCounts(
+        counts.frames(),
+        counts.added(),
+        counts.updated(),
+        counts.unchanged(),
+        counts.thinned(),
+        counts.older(),
+        counts.expired(),
+        counts.removed(),
+        counts.held(),
+        counts.kept(),
+        counts.refused());
   }
 
   private static MasterTime toView(ImportReport.Time time) {

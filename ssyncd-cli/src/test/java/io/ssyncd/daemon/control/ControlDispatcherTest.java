@@ -60,7 +60,10 @@ public class ControlDispatcherTest {
                 List.of(), Optional.empty(), Duration.ofSeconds(10), NodeConfig.Gate.PRIORITY),
             new NodeConfig.Limits(1, 1),
             NodeConfig.DIGEST_EVERY,
-            List.of());
+            NodeConfig.Materialise.ON_PROMOTION,
+            NodeConfig.CLOCK_LIMIT,
+            List.of(),
+            NodeConfig.COMMIT_INTERVAL);
     return new SyncNode(config, new AtomixLog(log), List.of());
   }
 

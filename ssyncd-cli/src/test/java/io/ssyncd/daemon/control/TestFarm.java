@@ -76,7 +76,10 @@ public final class TestFarm implements EndpointFactory, Endpoint, SessionSource,
                 List.of(), Optional.empty(), Duration.ofSeconds(10), NodeConfig.Gate.PRIORITY),
             new NodeConfig.Limits(100, 100),
             NodeConfig.DIGEST_EVERY,
-            List.of());
+            NodeConfig.Materialise.ON_PROMOTION,
+            NodeConfig.CLOCK_LIMIT,
+            List.of(),
+            NodeConfig.COMMIT_INTERVAL);
     SyncNode node = new SyncNode(config, new AtomixLog(log), kinds);
     node.start();
     await()

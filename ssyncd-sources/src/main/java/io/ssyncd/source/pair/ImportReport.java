@@ -4,7 +4,6 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
 import java.util.SortedMap;
@@ -71,7 +70,7 @@ public record ImportReport(
       long removed,
       long held,
       long kept,
-      Map<String, Long> refused) {}
+      SortedMap<String, Long> refused) {}
 
   /**
    * What the import has learned about the legacy master's jiffies counter and wall clock. A live

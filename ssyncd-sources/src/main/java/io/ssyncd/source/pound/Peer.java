@@ -6,6 +6,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import jnr.unixsocket.Credentials;
 
 /**
@@ -59,21 +60,13 @@ public record Peer(PeerProcess process, long configuredAtMs) {
       return new Peer(
           new PeerProcess(0, UNKNOWN_PROCESS_COUNTER.incrementAndGet()), socketModifiedMs);
     }
-    PeerProcess process =
-        PeerProcess.findRunning(pid)
-            .orElseThrow(
-                () ->
-                    new LinkException(
-                        PoundWarning.POUND_UNREACHABLE.code(),
-                        socketPath + ": the Pound process (pid " + pid + ") has exited"));
-    long configured =
-        process
-            .estimateConfigLoadTimeMs()
-            .orElseThrow(
-                () ->
-                    new LinkException(
-                        PoundWarning.POUND_UNREACHABLE.code(),
-                        socketPath + ": the Pound process (pid " + pid + ") has exited"));
+    Supplier<LinkException> exited =
+        () ->
+            new LinkException(
+                PoundWarning.POUND_UNREACHABLE.code(),
+                socketPath + ": the Pound process (pid " + pid + ") has exited");
+    PeerProcess process = PeerProcess.findRunning(pid).orElseThrow(exited);
+    long configured = process.estimateConfigLoadTimeMs().orElseThrow(exited);
     return new Peer(process, configured);
   }
 }

@@ -286,7 +286,9 @@ final class DependencyRules {
       dependsOnlyOn(
           "io.ssyncd.data.disk",
           "io.ssyncd.data",
+          "io.ssyncd.log.file",
           "io.ssyncd.log.io",
+          "io.ssyncd.node.warning",
           CONCURRENT,
           PROCESS,
           PROGRAM);
