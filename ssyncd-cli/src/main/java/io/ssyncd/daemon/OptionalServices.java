@@ -9,22 +9,31 @@ import io.ssyncd.daemon.directories.DirectoryControlAndMonitoring;
 import io.ssyncd.daemon.files.FileSetControlAndMonitoring;
 import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
+import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.data.stream.DataPort;
+import io.ssyncd.files.cluster.FileSetClusterService;
+import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
+import io.ssyncd.node.service.UnconfiguredService;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Function;
 
 /**
- * Holds a member's optional services, such as file sets and datasets. Only configured services are
- * created. Close this object after the member's {@link io.ssyncd.node.SyncNode} and before the
- * {@link HookRunner}.
+ * Holds a member's optional services, such as file sets and datasets. A service with replicated
+ * state is registered even without its section; see {@link UnconfiguredService}. Close this object
+ * after the member's {@link io.ssyncd.node.SyncNode} and before the {@link HookRunner}.
  */
 final class OptionalServices implements AutoCloseable {
   private final List<ClusterService> services;
   private final List<OptionalServiceControl> parts = new ArrayList<>();
+
+  /** Closes the unconfigured services that the cluster's state has made necessary. */
+  private final List<Runnable> closers = new CopyOnWriteArrayList<>();
 
   OptionalServices(Settings settings, HookRunner hooks) {
     services = new ArrayList<>(Services.createEnabledServices(settings));
@@ -39,6 +48,28 @@ final class OptionalServices implements AutoCloseable {
       if (settings.data().isPresent()) {
         parts.add(DatasetControlAndMonitoring.create(settings, port, hooks, services::add));
       }
+    }
+    addIfAbsent(
+        FileSetClusterService.CODE,
+        link -> {
+          FileSetClusterService files =
+              FileSetControlAndMonitoring.createService(settings, List.of());
+          closers.add(files::close);
+          return files;
+        });
+    addIfAbsent(
+        DatasetClusterService.CODE,
+        link -> {
+          DatasetClusterService data =
+              DatasetControlAndMonitoring.createServiceWithoutDatasets(settings, link, hooks);
+          closers.add(data::close);
+          return data;
+        });
+  }
+
+  private void addIfAbsent(int code, Function<ClusterLink, ClusterService> factory) {
+    if (services.stream().noneMatch(service -> service.code() == code)) {
+      services.add(new UnconfiguredService(code, factory));
     }
   }
 
@@ -79,5 +110,6 @@ final class OptionalServices implements AutoCloseable {
   @Override
   public void close() {
     parts.forEach(OptionalServiceControl::close);
+    closers.forEach(Runnable::run);
   }
 }

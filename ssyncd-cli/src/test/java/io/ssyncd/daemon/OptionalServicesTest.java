@@ -7,6 +7,7 @@ import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.internal.SettingsException;
 import io.ssyncd.daemon.settings.internal.SettingsFile;
+import io.ssyncd.node.service.UnconfiguredService;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
@@ -53,7 +54,7 @@ class OptionalServicesTest {
               "test");
       try (HookRunner hooks = new HookRunner(settings.hooks(), "a", "prod");
           OptionalServices parts = new OptionalServices(settings, hooks)) {
-        assertThat(parts.clusterServices()).isEmpty();
+        assertThat(parts.clusterServices()).hasOnlyElementsOfType(UnconfiguredService.class);
         assertThat(parts.summaries()).isEqualTo(ServiceSummaries.NONE);
         assertThat(parts.extraTimeForLeadershipTransfer()).isZero();
         assertThat(parts.controlHandlers())

@@ -27,6 +27,11 @@ public record DatasetReplicationConfig(
     List<Dataset> sets) {
   public static final int MAX_STREAMS = 8;
 
+  /** Has no datasets, so its other values are never used. */
+  public static final DatasetReplicationConfig NONE =
+      new DatasetReplicationConfig(
+          0, Duration.ZERO, new SnapshotRetention(0, 0, 0, 0), Duration.ZERO, 0, 0, 1, List.of());
+
   public DatasetReplicationConfig {
     sets = List.copyOf(sets);
   }

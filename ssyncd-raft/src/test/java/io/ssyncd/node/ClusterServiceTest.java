@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Outcome;
 import io.ssyncd.node.runtime.VirtualTime;
+import io.ssyncd.node.service.UnconfiguredService;
 import io.ssyncd.session.Bytes;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
@@ -12,8 +13,10 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
@@ -153,6 +156,48 @@ class ClusterServiceTest {
         .withThrowableThat()
         .withMessageContaining("its copy is old");
     assertThat(sums.get("a").link.leads()).isTrue();
+  }
+
+  @Test
+  void unconfiguredServiceBlocksTheFirstEntryButAppliesLaterOnes() throws Exception {
+    cluster = new TestCluster(time, directory, "a", "b", "c");
+    Set<String> configured = new HashSet<>(Set.of("a", "b"));
+    cluster.services =
+        name -> {
+          SummingService service = new SummingService();
+          service.ready.complete(null);
+          sums.put(name, service);
+          return List.of(
+              configured.contains(name) ? service : new UnconfiguredService(201, link -> service));
+        };
+    cluster.startAll();
+    cluster.log.elect("a");
+    cluster.awaitState("a", NodeState.INGESTING);
+    ClusterLink link = sums.get("a").link;
+    assertThat(time.awaitDone(link.propose(singleByte(5))))
+        .failsWithin(Duration.ZERO)
+        .withThrowableThat()
+        .withMessageContaining("Waiting for: c");
+
+    configured.add("c");
+    cluster.stop("c");
+    cluster.start("c");
+    sums.get("c").link.publish(singleByte(1));
+    time.awaitThat(() -> link.notices().containsKey("c"));
+    assertThat(time.awaitDone(link.propose(singleByte(5)))).succeedsWithin(Duration.ZERO);
+
+    configured.remove("c");
+    cluster.stop("c");
+    cluster.start("c");
+    assertThat(time.awaitDone(link.propose(singleByte(2)))).succeedsWithin(Duration.ZERO);
+    awaitSum("c", 7);
+    assertThat(sums.get("c").link).as("started, although no member uses the service").isNull();
+
+    link.publish(singleByte(1));
+    time.awaitThat(() -> sums.get("c").link != null);
+    sums.get("c").link.publish(singleByte(2));
+    time.runFor(Duration.ofSeconds(5));
+    assertThat(link.notices()).isEmpty();
   }
 
   @Test

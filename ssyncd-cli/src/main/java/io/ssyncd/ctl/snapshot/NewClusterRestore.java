@@ -120,13 +120,12 @@ final class NewClusterRestore {
               .formatted(file, TerminalEscaper.escape(backup.header().cluster()), cluster));
     }
     List<String> missing = new ArrayList<>(backup.services());
-    settings.files().ifPresent(sets -> missing.remove(SavedSnapshotFile.FILE_SETS));
-    settings.data().ifPresent(sets -> missing.remove(SavedSnapshotFile.DATASETS));
+    missing.removeAll(List.of(SavedSnapshotFile.FILE_SETS, SavedSnapshotFile.DATASETS));
     if (!missing.isEmpty()) {
       throw new ControlException(
           ExitCode.CONFIGURATION,
           "configuration",
-          "%s needs the configuration sections %s, which this member lacks. Nothing was changed."
+          "%s holds the state of plug-ins %s, which this command cannot restore. Nothing was changed."
               .formatted(file, missing));
     }
   }

@@ -15,6 +15,7 @@ import io.ssyncd.data.Datasets;
 import io.ssyncd.data.cluster.DatasetClusterService;
 import io.ssyncd.data.disk.DatasetDriverFactory;
 import io.ssyncd.data.stream.DataPort;
+import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Warning;
 import java.time.Duration;
@@ -65,6 +66,13 @@ public final class DatasetControlAndMonitoring implements OptionalServiceControl
             new HookBasedApplicationLifecycle(hooks));
     registerService.accept(data);
     return new DatasetControlAndMonitoring(data, !config.sets().isEmpty());
+  }
+
+  /** Creates the service for a member without a {@code data} section. */
+  public static DatasetClusterService createServiceWithoutDatasets(
+      Settings settings, ClusterLink link, HookRunner hooks) {
+    return DatasetClusterService.withoutDatasets(
+        settings.node().log(), link, new HookBasedApplicationLifecycle(hooks));
   }
 
   /**

@@ -44,7 +44,7 @@ public final class FileSetControlAndMonitoring implements OptionalServiceControl
    * because another daemon may still own the data directory. Every member runs the service, even a
    * member that stores no file set.
    */
-  public static ClusterService createService(Settings settings, List<FileSet> sets) {
+  public static FileSetClusterService createService(Settings settings, List<FileSet> sets) {
     LogConfig cluster = settings.node().log();
     List<FileSet> held =
         sets.stream()

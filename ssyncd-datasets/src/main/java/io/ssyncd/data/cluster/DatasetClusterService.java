@@ -8,6 +8,7 @@ import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
 import io.ssyncd.data.Generation;
+import io.ssyncd.data.disk.DatasetDriverFactory;
 import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
@@ -46,8 +47,8 @@ public final class DatasetClusterService implements ClusterService, Datasets {
   private final DataPort port;
   private final Function<Dataset, DatasetDriver> drivers;
   private final DatasetApplicationLifecycle applications;
-  private final DatasetCatalogueTable table =
-      new DatasetCatalogueTable(() -> requireRunningSupervisor().cluster.currentLeaderEpoch());
+  private final DatasetCatalogueTable table = new DatasetCatalogueTable(this::leaderEpoch);
+  private volatile @Nullable ClusterLink cluster;
   private volatile @Nullable DatasetSupervisor supervisor;
 
   private interface IoTask {
@@ -68,6 +69,28 @@ public final class DatasetClusterService implements ClusterService, Datasets {
     this.applications = applications;
   }
 
+  /**
+   * Creates the service for a member without a {@code data} section. It applies log entries even if
+   * it is never started, and opens no port.
+   */
+  public static DatasetClusterService withoutDatasets(
+      LogConfig logConfig, ClusterLink link, DatasetApplicationLifecycle applications) {
+    DatasetReplicationConfig none = DatasetReplicationConfig.NONE;
+    DatasetClusterService service =
+        new DatasetClusterService(
+            none,
+            logConfig,
+            new DataPort(none.port(), logConfig),
+            DatasetDriverFactory::create,
+            applications);
+    service.cluster = link;
+    return service;
+  }
+
+  private long leaderEpoch() {
+    return Objects.requireNonNull(cluster, "the member has not started yet").table().epoch();
+  }
+
   private DatasetSupervisor requireRunningSupervisor() {
     return Objects.requireNonNull(supervisor, "dataset replication has not started yet");
   }
@@ -84,6 +107,7 @@ public final class DatasetClusterService implements ClusterService, Datasets {
 
   @Override
   public void start(ClusterLink link) {
+    cluster = link;
     supervisor =
         new DatasetSupervisor(
             new DatasetClusterGateway(config, logConfig.member(), port, link, table),

@@ -131,7 +131,7 @@ final class FileSetWarnings {
       FileSetMemberState state = sets.peerStates().stateOf(member, set.name());
       if (state == null) {
         if (sets.peerStates().hasReported(member)) {
-          others.put(member.name(), "does not have this file set in its configuration");
+          others.putIfAbsent(member.name(), "does not have this file set in its configuration");
         }
         continue;
       }
@@ -179,8 +179,8 @@ final class FileSetWarnings {
   }
 
   /**
-   * Returns the reachable members, including witnesses, that do not run file set replication. No
-   * version can be published until they do.
+   * Returns the reachable members, including witnesses, that have no {@code files} section. They
+   * block the cluster's first version.
    */
   private List<String> membersWithoutFileSetReplication() {
     ClusterLink link = sets.sharedDependencies().link();

@@ -20,7 +20,6 @@ import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.table.state.SessionTable;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
@@ -51,10 +50,9 @@ public final class ClusterPart implements Cluster {
     NodeConfig config = context.config();
     ReplicatedLog raft = context.raft();
     SessionTable table = context.table();
-    Set<Integer> serviceCodes = services.servicesByCode().keySet();
     this.services = services;
     this.context = context;
-    replica = new LocalReplica(context, serviceCodes);
+    replica = new LocalReplica(context, services.servicesByCode().keySet());
     vipMonitor =
         new LocalVipMonitor(runtime, config, host, context.threads().vipPoller(), onVipMoved);
     members =
@@ -64,7 +62,7 @@ public final class ClusterPart implements Cluster {
             config.name(),
             context.tuning().memberStatusMaxAge(),
             config.clockLimit());
-    gate = new RollingUpgradeGate(members, table, serviceCodes);
+    gate = new RollingUpgradeGate(members, table, services.configuredCodes());
     proposer = new Proposer(runtime, raft, table, gate, context.loop(), context.tuning());
     digests = new ReplicaConsistencyChecker(context, proposer, members, services::setOutvoted);
     warnings.addAll(Section.VIP, () -> members.keepalivedAgreement().warnings());

@@ -34,7 +34,7 @@ public final class RollingUpgradeGate implements Proposer.EntryCompatibilityChec
   private final SortedSet<Integer> supportedFormats;
 
   /**
-   * @param services the codes of this member's cluster services, such as file sets and datasets
+   * @param services the codes of this member's configured services, such as file sets and datasets
    */
   public RollingUpgradeGate(
       ClusterMemberView members, SessionTable table, Collection<Integer> services) {

@@ -23,6 +23,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -38,7 +39,7 @@ import org.slf4j.LoggerFactory;
  */
 public final class ClusterServiceRegistry {
   /**
-   * The maximum number of cluster services. The number is limited because each service adds its
+   * The maximum number of configured services. The number is limited because each service adds its
    * status to the member's status message, which has a maximum size. It leaves room for one plug-in
    * beside file sets, datasets and shared directories.
    */
@@ -48,6 +49,10 @@ public final class ClusterServiceRegistry {
 
   private final MemberRuntime runtime;
   private final SortedMap<Integer, ClusterService> services = new TreeMap<>();
+
+  /** The services other than an {@link UnconfiguredService}. Only these are announced. */
+  private final SortedMap<Integer, ClusterService> configured = new TreeMap<>();
+
   private final SortedMap<Integer, Bytes> statusMessages = new ConcurrentSkipListMap<>();
 
   /**
@@ -56,21 +61,29 @@ public final class ClusterServiceRegistry {
    */
   public ClusterServiceRegistry(MemberRuntime runtime, List<ClusterService> all) {
     this.runtime = runtime;
-    if (all.size() > MAX_SERVICES) {
-      throw new IllegalArgumentException(
-          all.size() + " cluster services are registered, but the limit is " + MAX_SERVICES);
-    }
     for (ClusterService service : all) {
       int code = service.code();
       if (code < EntryCodec.FIRST_SERVICE || code > 255 || services.put(code, service) != null) {
         throw new IllegalArgumentException(
             "the cluster service code " + code + " is invalid or already in use");
       }
+      if (!(service instanceof UnconfiguredService)) {
+        configured.put(code, service);
+      }
+    }
+    if (configured.size() > MAX_SERVICES) {
+      throw new IllegalArgumentException(
+          configured.size() + " cluster services are registered, but the limit is " + MAX_SERVICES);
     }
   }
 
   public SortedMap<Integer, ClusterService> servicesByCode() {
     return Collections.unmodifiableSortedMap(services);
+  }
+
+  /** Returns the codes that this member reports to the others. */
+  public Set<Integer> configuredCodes() {
+    return Collections.unmodifiableSet(configured.keySet());
   }
 
   public SortedMap<Integer, Bytes> statusMessagesByServiceCode() {
@@ -165,7 +178,7 @@ public final class ClusterServiceRegistry {
 
   private CompletableFuture<Void> transferAfter(
       CompletableFuture<Void> preparation, ReplicatedLog raft, String successor) {
-    return services.isEmpty()
+    return configured.isEmpty()
         ? raft.transfer(successor)
         : preparation
             .thenCompose(ready -> raft.transfer(successor))
@@ -175,7 +188,7 @@ public final class ClusterServiceRegistry {
   private CompletableFuture<Void> invokeOnAllServices(
       Function<ClusterService, CompletionStage<Void>> step) {
     return CompletableFuture.allOf(
-        services.values().stream()
+        configured.values().stream()
             .map(service -> step.apply(service).toCompletableFuture())
             .toArray(CompletableFuture[]::new));
   }
@@ -255,7 +268,9 @@ public final class ClusterServiceRegistry {
                 + statusMessage.length()
                 + " bytes exceeds the size limit");
       }
-      statusMessages.put(code, statusMessage);
+      if (configured.containsKey(code)) {
+        statusMessages.put(code, statusMessage);
+      }
     }
 
     @Override

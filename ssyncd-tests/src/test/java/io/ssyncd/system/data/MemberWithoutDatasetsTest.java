@@ -12,6 +12,7 @@ import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -40,9 +41,50 @@ class MemberWithoutDatasetsTest {
       member.stop();
       assertThat(Files.readAllLines(classes))
           .anyMatch(line -> line.contains(" io.ssyncd.daemon."))
-          .filteredOn(line -> line.contains(" io.ssyncd.data."))
+          .filteredOn(
+              line -> line.contains(" io.ssyncd.data.") || line.contains(" io.ssyncd.files."))
           .isEmpty();
     }
+  }
+
+  @Test
+  void removingTheSectionHaltsNoMember() throws IOException {
+    SimulatedDatasetHost.unavailableReason().ifPresent(Assumptions::abort);
+    try (DatasetTestCluster data = new DatasetTestCluster(dir, BtrfsDisk::new, "lb1", "lb2", "w")) {
+      DaemonCluster cluster = data.cluster;
+      data.startWithDataset();
+      data.awaitAllWritesReplicated();
+      TestClusterMember leader = data.awaitServing();
+      TestClusterMember standby = data.otherBalancer(leader);
+      for (TestClusterMember member : List.of(cluster.member("w"), standby)) {
+        removeSectionAndRestart(member);
+        cluster.awaitReplicatedStateConvergence();
+      }
+      cluster.awaitThat(
+          "the standby is not ready",
+          () -> cluster.statuses().toString().contains("missing from data.sets on this member"));
+      data.write("index", 1000);
+      data.retryUntilSuccess(leader, DatasetTestCluster.datasetRequest("data-snapshot"));
+      leader.runCtl("digest").assertSuccess();
+
+      removeSectionAndRestart(leader);
+      cluster.awaitLeader();
+      cluster.awaitReplicatedStateConvergence();
+      cluster.awaitThat("status exits with 0", () -> leader.runCtl("status").exitCode() == 0);
+      leader.runCtl("digest").assertSuccess();
+      String backup = dir.resolve("backup").toString();
+      standby.runCtl("snapshot", "save", backup).assertSuccess();
+      assertThat(standby.runCtl("snapshot", "show", backup).stdout()).contains("datasets");
+      assertThat(ListeningSockets.of(standby.daemonProcess().pid()))
+          .noneMatch(at -> at.endsWith(":7778"));
+    }
+  }
+
+  private static void removeSectionAndRestart(TestClusterMember member) throws IOException {
+    member.kill();
+    String config = Files.readString(member.configFile());
+    Files.writeString(member.configFile(), config.replaceAll("(?m)^ssyncd\\.data[ .].*$", ""));
+    member.start();
   }
 
   @Test

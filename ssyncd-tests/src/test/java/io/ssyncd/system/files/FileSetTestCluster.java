@@ -13,6 +13,7 @@ import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -23,6 +24,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.SortedMap;
+import java.util.function.Consumer;
 
 /**
  * A test cluster, by default of three balancers, that replicates the file set {@value #SET}. Each
@@ -57,16 +59,37 @@ final class FileSetTestCluster implements AutoCloseable {
    */
   static FileSetTestCluster startWithMembers(
       Path dir, List<String> names, String... fileSetSettings) throws Exception {
-    return startWithMembers(dir, names, true, fileSetSettings);
+    return startWithMembers(dir, names, true, cluster -> {}, fileSetSettings);
   }
 
   /** Starts a cluster that has no VIP, so that {@code status} can exit with 0 under any leader. */
   static FileSetTestCluster startWithoutVip(Path dir) throws Exception {
-    return startWithMembers(dir, List.of("lb1", "lb2", "lb3"), false);
+    return startWithoutVip(dir, List.of("lb1", "lb2", "lb3"));
+  }
+
+  static FileSetTestCluster startWithoutVip(Path dir, List<String> names) throws Exception {
+    return startWithMembers(dir, names, false, cluster -> {});
+  }
+
+  /** Starts a cluster without a VIP, in which {@code oldMembers} run the given release. */
+  static FileSetTestCluster startMixed(
+      Path dir, List<String> names, UnpackedDistribution release, List<String> oldMembers)
+      throws Exception {
+    return startWithMembers(
+        dir,
+        names,
+        false,
+        cluster ->
+            oldMembers.forEach(name -> cluster.member(name).setInstalledDistribution(release)));
   }
 
   private static FileSetTestCluster startWithMembers(
-      Path dir, List<String> names, boolean vip, String... fileSetSettings) throws Exception {
+      Path dir,
+      List<String> names,
+      boolean vip,
+      Consumer<DaemonCluster> beforeStart,
+      String... fileSetSettings)
+      throws Exception {
     Path path = Files.createDirectory(dir.resolve(SET));
     CheckAndReloadControl.writeScripts(dir, path);
     BalancerNetwork network = BalancerNetwork.createWithBalancers(names.size());
@@ -102,6 +125,7 @@ final class FileSetTestCluster implements AutoCloseable {
       }
       names.stream().filter(name -> name.startsWith("w")).forEach(spec::markAsWitness);
       FileSetTestCluster made = new FileSetTestCluster(dir, network, spec.build());
+      beforeStart.accept(made.cluster);
       made.cluster.start();
       made.awaitLeader();
       return made;
