@@ -16,6 +16,12 @@ import java.util.function.Supplier;
 public interface LocalFileSetDirectory extends AutoCloseable {
   FileSet fileSetConfig();
 
+  /** Returns the permissions of the file set's top directory, or empty if it is missing. */
+  Optional<DirectoryAccess> readTopDirectoryAccess() throws IOException;
+
+  /** Changes the top directory so that it is not more open than {@code original}. */
+  void restrictTopDirectory(DirectoryAccess original) throws IOException;
+
   /**
    * Returns whether a scan is due, either because files changed and then stayed unchanged for the
    * set's {@code settle} time, or because of the periodic schedule. Never blocks, and is cheap to

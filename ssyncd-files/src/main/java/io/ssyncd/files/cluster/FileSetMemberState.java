@@ -1,5 +1,6 @@
 package io.ssyncd.files.cluster;
 
+import io.ssyncd.files.DirectoryAccess;
 import io.ssyncd.files.Hash;
 import io.ssyncd.log.io.DataEncoder;
 import java.io.ByteArrayInputStream;
@@ -18,6 +19,8 @@ import org.jspecify.annotations.Nullable;
  * response: n u8, each: name | liveVersion i64 | matchesVersion u8 | digest | read | lastScanMs i64
  *           | prepared progress | reloaded progress | settingsDigest | problem
  *           then, for each set in the same order: displaced | withheld
+ *           then, from level 6, for each set: top
+ * top: 0 u8 if absent, otherwise 1 u8 | owner | group | mode u16 | denied u8 | restrictedHere u8
  * digest, read: 0 u8 if absent, otherwise 1 u8 | hash[32]
  * progress: version i64 | state u8 | done i32 | reason
  * </pre>
@@ -39,6 +42,7 @@ import org.jspecify.annotations.Nullable;
  * @param conflictCopies the conflict copies that are neither in a version nor dismissed
  * @param unreplicatedFilesText a description of the files that the member does not replicate; empty
  *     if there are none
+ * @param topDirectory the permissions of the file set's directory; null if they are unknown
  */
 record FileSetMemberState(
     long liveVersion,
@@ -51,7 +55,8 @@ record FileSetMemberState(
     FileSetSettingsDigest settingsDigest,
     String problem,
     ConflictCopyReport conflictCopies,
-    String unreplicatedFilesText) {
+    String unreplicatedFilesText,
+    @Nullable DirectoryAccess topDirectory) {
 
   /** The prefix of {@link #problem} that reports unpublished edits. Other members test for it. */
   static final String UNPUBLISHED_PREFIX = "edits of this host are not published";
@@ -69,8 +74,10 @@ record FileSetMemberState(
         && !problem.startsWith(WITHHELD_PREFIX);
   }
 
-  private FileSetMemberState withConflictCopiesAndUnreplicatedFiles(
-      ConflictCopyReport report, String unreplicatedFilesDescription) {
+  private FileSetMemberState withTrailers(
+      ConflictCopyReport report,
+      String unreplicatedFilesDescription,
+      @Nullable DirectoryAccess top) {
     return new FileSetMemberState(
         liveVersion,
         matchesVersion,
@@ -82,7 +89,12 @@ record FileSetMemberState(
         settingsDigest,
         problem,
         report,
-        unreplicatedFilesDescription);
+        unreplicatedFilesDescription,
+        top);
+  }
+
+  FileSetMemberState withTopDirectory(@Nullable DirectoryAccess top) {
+    return withTrailers(conflictCopies, unreplicatedFilesText, top);
   }
 
   static byte[] encode(SortedMap<String, FileSetMemberState> sets) {
@@ -97,6 +109,9 @@ record FileSetMemberState(
             each.conflictCopies.write(out);
             out.writeUTF(each.unreplicatedFilesText);
           }
+          for (FileSetMemberState each : sets.values()) {
+            writeAccess(out, each.topDirectory);
+          }
         });
   }
 
@@ -107,9 +122,12 @@ record FileSetMemberState(
       sets.put(in.readUTF(), read(in));
     }
     for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
-      each.setValue(
-          each.getValue()
-              .withConflictCopiesAndUnreplicatedFiles(ConflictCopyReport.read(in), in.readUTF()));
+      each.setValue(each.getValue().withTrailers(ConflictCopyReport.read(in), in.readUTF(), null));
+    }
+    if (in.available() > 0) {
+      for (SortedMap.Entry<String, FileSetMemberState> each : sets.entrySet()) {
+        each.setValue(each.getValue().withTopDirectory(readAccess(in)));
+      }
     }
     return sets;
   }
@@ -138,7 +156,31 @@ record FileSetMemberState(
         FileSetSettingsDigest.read(in),
         in.readUTF(),
         ConflictCopyReport.NONE,
-        "");
+        "",
+        null);
+  }
+
+  private static void writeAccess(DataOutputStream out, @Nullable DirectoryAccess access)
+      throws IOException {
+    out.writeBoolean(access != null);
+    if (access != null) {
+      out.writeUTF(access.owner());
+      out.writeUTF(access.group());
+      out.writeShort(access.mode());
+      out.writeByte(access.denied());
+      out.writeBoolean(access.restrictedHere());
+    }
+  }
+
+  private static @Nullable DirectoryAccess readAccess(DataInputStream in) throws IOException {
+    return in.readBoolean()
+        ? new DirectoryAccess(
+            in.readUTF(),
+            in.readUTF(),
+            in.readUnsignedShort() & 0777,
+            in.readUnsignedByte(),
+            in.readBoolean())
+        : null;
   }
 
   private static void writeHash(DataOutputStream out, @Nullable Hash hash) throws IOException {

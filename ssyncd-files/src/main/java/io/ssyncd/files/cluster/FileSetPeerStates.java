@@ -122,8 +122,13 @@ final class FileSetPeerStates {
     return CompletableFuture.allOf(
         link.members().stream()
             .filter(member -> !member.self() && !member.witness() && member.reachable())
-            .map(member -> fetchAndCacheFileSetStates(member.name(), Bytes.EMPTY))
+            .map(this::fetchStateFrom)
             .toArray(CompletableFuture[]::new));
+  }
+
+  /** Requests one member's states now. The future also completes if the request fails. */
+  CompletableFuture<Void> fetchStateFrom(ClusterLink.Member member) {
+    return fetchAndCacheFileSetStates(member.name(), Bytes.EMPTY);
   }
 
   private CompletableFuture<Void> fetchAndCacheFileSetStates(String member, Bytes stateDigest) {

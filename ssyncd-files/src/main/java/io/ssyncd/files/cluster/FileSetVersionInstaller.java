@@ -57,6 +57,7 @@ final class FileSetVersionInstaller {
   private final FileSetContentStore contents;
   private final LocallyProposedVersions proposals;
   private final LocallyPublishedVersionTracker ownVersions;
+  private final TopDirectoryGuard topDirectory;
   private final Backoff refusalBackoff;
 
   private String lagReason = "";
@@ -112,6 +113,7 @@ final class FileSetVersionInstaller {
       SharedFileSetDependencies context,
       LocallyProposedVersions proposals,
       LocallyPublishedVersionTracker ownVersions,
+      TopDirectoryGuard topDirectory,
       Runnable reportState) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
@@ -121,6 +123,7 @@ final class FileSetVersionInstaller {
     this.refusalBackoff = context.timings().newRefusalBackoff();
     this.proposals = proposals;
     this.ownVersions = ownVersions;
+    this.topDirectory = topDirectory;
     this.reportState = reportState;
     this.reloadProgress = MemberRolloutProgress.ofCompletedStep(stateFile.lastReloadedVersion());
   }
@@ -413,6 +416,7 @@ final class FileSetVersionInstaller {
    */
   private void installOrReportFailure(FileSetVersion next) throws IOException {
     try {
+      topDirectory.restrictBeforeInstalling(next);
       boolean replaces =
           proposals.wasProposedFromImportedFiles(context.table().historyOf(name), next);
       switchTo(next, replaces ? OverwriteCause.REPLACED : OverwriteCause.CONFLICT);

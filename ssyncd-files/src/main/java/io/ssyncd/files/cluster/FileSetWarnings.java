@@ -159,6 +159,11 @@ final class FileSetWarnings {
         addLagWarning(member, ": " + state.problem());
       }
     }
+    String original = worker.topDirectoryGuard().failedOriginal();
+    if (original != null) {
+      others.putIfAbsent(
+          original, "restricts the directory in a way that this member cannot apply (see its log)");
+    }
     if (!others.isEmpty()) {
       addWarning(
           FileSetWarning.FILES_DIFFER,

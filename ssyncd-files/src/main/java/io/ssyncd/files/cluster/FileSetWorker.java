@@ -50,6 +50,7 @@ final class FileSetWorker implements AutoCloseable {
   private final ConflictCopyTracker copies;
   private final FileSetStateFile stateFile;
   private final FileFilterConsistencyCheck selectionGuard;
+  private final TopDirectoryGuard topDirectory;
   private final BlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
   private final AtomicBoolean wakePending = new AtomicBoolean();
   private final Thread thread;
@@ -77,16 +78,24 @@ final class FileSetWorker implements AutoCloseable {
       LocalFileSetDirectory tree,
       FileSetStateFile stateFile,
       SharedFileSetDependencies context,
-      FileFilterConsistencyCheck selectionGuard) {
+      FileFilterConsistencyCheck selectionGuard,
+      TopDirectoryGuard topDirectory) {
     this.name = tree.fileSetConfig().name();
     this.tree = tree;
     this.context = context;
+    this.topDirectory = topDirectory;
     LocallyProposedVersions proposals = new LocallyProposedVersions(context.self());
     LocallyPublishedVersionTracker ownVersions =
         new LocallyPublishedVersionTracker(tree, stateFile, context);
     this.installer =
         new FileSetVersionInstaller(
-            tree, stateFile, context, proposals, ownVersions, this::updateStateReportedToPeers);
+            tree,
+            stateFile,
+            context,
+            proposals,
+            ownVersions,
+            topDirectory,
+            this::updateStateReportedToPeers);
     this.publishing =
         new FileSetPublisher(
             tree,
@@ -188,6 +197,10 @@ final class FileSetWorker implements AutoCloseable {
     return conflictDirectories;
   }
 
+  TopDirectoryGuard topDirectoryGuard() {
+    return topDirectory;
+  }
+
   LocalEditPublisher localEditPublisher() {
     return edits;
   }
@@ -276,9 +289,13 @@ final class FileSetWorker implements AutoCloseable {
     while (!stopRequested && !shouldRestartWorkerNow()) {
       try {
         Runnable task = tasks.poll(pauseMs, TimeUnit.MILLISECONDS);
+        // A task may publish files, and the other members must know the permissions by then.
+        topDirectory.refresh();
+        state = state.withTopDirectory(topDirectory.access());
         if (task != null) {
           task.run();
         }
+        topDirectory.followOriginals();
         updateLocalEditHistoryIfDue();
         installer.runNextInstallStep();
         copies.deleteRedundantCopies();
@@ -433,7 +450,8 @@ final class FileSetWorker implements AutoCloseable {
         settingsDigest,
         FileSetLogEntry.truncate(lastScanError),
         copies.conflictCopyReport(),
-        "");
+        "",
+        topDirectory.access());
   }
 
   private void updateStateReportedToPeers() {
@@ -460,7 +478,8 @@ final class FileSetWorker implements AutoCloseable {
         settingsDigest,
         FileSetLogEntry.truncate(text.isEmpty() ? edits.describeUnpublishedEdits() : text),
         copies.conflictCopyReport(),
-        FileSetLogEntry.truncate(UnpublishablePath.describe(withheld)));
+        FileSetLogEntry.truncate(UnpublishablePath.describe(withheld)),
+        topDirectory.access());
   }
 
   /**

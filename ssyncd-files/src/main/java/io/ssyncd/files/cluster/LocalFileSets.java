@@ -89,7 +89,8 @@ final class LocalFileSets implements AutoCloseable {
         tree,
         stateFile,
         shared,
-        new FileFilterConsistencyCheck(set, shared.link(), peers, stateFile));
+        new FileFilterConsistencyCheck(set, shared.link(), peers, stateFile),
+        new TopDirectoryGuard(tree, shared, peers));
   }
 
   /**

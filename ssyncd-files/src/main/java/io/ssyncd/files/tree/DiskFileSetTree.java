@@ -1,5 +1,6 @@
 package io.ssyncd.files.tree;
 
+import io.ssyncd.files.DirectoryAccess;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetContentValidator;
 import io.ssyncd.files.FileSetRefusedException;
@@ -15,6 +16,7 @@ import io.ssyncd.files.UnpublishablePath;
 import io.ssyncd.files.UnpublishablePath.UnpublishableReason;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -39,6 +41,7 @@ import org.slf4j.LoggerFactory;
  * <ul>
  *   <li>{@code live}: the installed version and its manifest
  *   <li>{@code cluster}: the identity of the cluster that installed it
+ *   <li>{@code top}: the last known permissions of the {@link TopDirectory}
  *   <li>{@code journal}: the version being installed and its manifest; an interrupted switch is
  *       completed on the next access
  *   <li>{@code plan}: how that switch treats local edits
@@ -70,6 +73,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   private final Path metadataDirectory;
   private final FileSetExcludeRules excludes;
   private final FileSetScanner scanner;
+  private final TopDirectory top;
   private final FileSetWatcher watch;
   private final FileSetCommandRunner commandRunner;
   private final ConflictCopies conflictCopies;
@@ -103,6 +107,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     this.metadataDirectory = set.path().resolve(FileSetContentValidator.METADATA_DIRECTORY);
     this.excludes = new FileSetExcludeRules(set.exclude(), set.only());
     this.scanner = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
+    this.top = new TopDirectory(set.path());
     this.watch = new FileSetWatcher(set.path(), excludes, set.settle(), nanoClock);
 
     this.collector = new FileToBlobStoreCopier(blobs);
@@ -117,6 +122,16 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
   @Override
   public FileSet fileSetConfig() {
     return set;
+  }
+
+  @Override
+  public Optional<DirectoryAccess> readTopDirectoryAccess() throws IOException {
+    return Files.isDirectory(set.path()) ? Optional.of(top.read()) : Optional.empty();
+  }
+
+  @Override
+  public void restrictTopDirectory(DirectoryAccess original) throws IOException {
+    top.restrictTo(original);
   }
 
   @Override

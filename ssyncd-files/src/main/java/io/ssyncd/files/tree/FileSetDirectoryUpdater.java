@@ -315,6 +315,18 @@ final class FileSetDirectoryUpdater {
       }
       return;
     }
+    // No version holds setuid or setgid bits, so only the existing file can keep them. New contents
+    // or a new owner clear them, as write(2) and chown(2) do.
+    if (seen != null
+        && found != null
+        && seen.isSetuidOrSetgid()
+        && ThreeWayMerge.hasSameContent(entry, found)
+        && entry.owner().equals(found.owner())
+        && entry.group().equals(found.group())
+        && seen.equals(statOrNull(path))
+        && tree.trySetModeInPlace(entry)) {
+      return;
+    }
     if (!ThreeWayMerge.hasSameContent(entry, sent)) {
       // The merge of the incoming version with the local edits kept this file's local content. Do
       // not rewrite the file; set only its owner and mode.

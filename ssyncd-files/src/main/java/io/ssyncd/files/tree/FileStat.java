@@ -57,8 +57,16 @@ record FileStat(
     return mode & 0777;
   }
 
+  boolean isSetuidOrSetgid() {
+    return (mode & 06000) != 0;
+  }
+
+  int stickyBit() {
+    return mode & 01000;
+  }
+
   boolean isStickyAndWritableByNonOwners() {
-    return (mode & 01000) != 0 && (mode & 0022) != 0;
+    return stickyBit() != 0 && (mode & 0022) != 0;
   }
 
   long modifiedMs() {

@@ -5,6 +5,8 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Handles POSIX ACLs so that replication never widens a file's permissions.
@@ -18,16 +20,21 @@ import java.nio.file.Path;
  * mode allow it. Files from other members do not inherit a directory's default ACL.
  */
 public final class PosixAcls {
+  private static final Logger log = LoggerFactory.getLogger(PosixAcls.class);
+
   public static final String ACCESS = "system.posix_acl_access";
   public static final String DEFAULT = "system.posix_acl_default";
 
   // The header size of the extended attribute that stores an ACL. The format is little-endian: the
   // header is version u32, and each entry is tag u16 | permissions u16 | id u32. See
   // linux/posix_acl_xattr.h and linux/posix_acl.h.
+  private static final int KERNEL_ACL_LAYOUT = 2;
   private static final int HEADER_BYTES = 4;
   private static final int ENTRY_BYTES = 8;
   private static final short OWNER = 0x01;
   private static final short OWNING_GROUP = 0x04;
+  private static final short NAMED_USER = 0x02;
+  private static final short NAMED_GROUP = 0x08;
   private static final short OTHERS = 0x20;
 
   private static final int PRIVATE = 0700;
@@ -42,15 +49,78 @@ public final class PosixAcls {
     return NativeFiles.getExtendedAttribute(file, ACCESS).length > 0;
   }
 
+  /** Returns the mode, with the owning group's permissions in place of an ACL's mask. */
+  static int permissionsOfClasses(Path file) throws IOException {
+    int mode = FileStat.of(file).permissions();
+    ByteBuffer acl = readAccessAcl(file);
+    for (int at = HEADER_BYTES; at + ENTRY_BYTES <= acl.limit(); at += ENTRY_BYTES) {
+      if (acl.getShort(at) == OWNING_GROUP) {
+        mode &= 0707 | acl.getShort(at + 2) << 3;
+      }
+    }
+    return mode;
+  }
+
+  /** Returns the bits of the group and of others that some named user or group does not get. */
+  static int permissionsDeniedByName(Path file) throws IOException {
+    int mask = FileStat.of(file).permissions() >> 3;
+    int denied = 0;
+    ByteBuffer acl = readAccessAcl(file);
+    for (int at = HEADER_BYTES; at + ENTRY_BYTES <= acl.limit(); at += ENTRY_BYTES) {
+      int missing = ~(acl.getShort(at + 2) & mask) & 7;
+      denied |=
+          switch (acl.getShort(at)) {
+            case NAMED_USER -> missing << 3 | missing;
+            case NAMED_GROUP -> missing;
+            default -> 0;
+          };
+    }
+    return denied;
+  }
+
+  private static ByteBuffer readAccessAcl(Path file) throws IOException {
+    return ByteBuffer.wrap(NativeFiles.getExtendedAttribute(file, ACCESS))
+        .order(ByteOrder.LITTLE_ENDIAN);
+  }
+
+  /** Sets the permissions of a directory without an ACL, and keeps its setgid and sticky bits. */
+  static void setDirectoryPermissions(Path directory, int permissions) throws IOException {
+    FileStat stat = FileStat.of(directory);
+    if (!stat.isSetuidOrSetgid() || !trySetPermissionsInPlace(directory, permissions)) {
+      Path unused = Files.setAttribute(directory, "unix:mode", stat.stickyBit() | permissions);
+    }
+  }
+
+  /**
+   * Sets the permissions of a file without an ACL, and leaves its other mode bits alone. chmod(2)
+   * would have to name those bits, which the unit's {@code RestrictSUIDSGID} forbids. The kernel
+   * turns an ACL of three entries into a mode instead.
+   *
+   * @return false if that fails, as on a file system without ACLs
+   */
+  static boolean trySetPermissionsInPlace(Path file, int permissions) {
+    ByteBuffer acl =
+        ByteBuffer.allocate(HEADER_BYTES + 3 * ENTRY_BYTES).order(ByteOrder.LITTLE_ENDIAN);
+    acl.putInt(KERNEL_ACL_LAYOUT);
+    acl.putShort(OWNER).putShort((short) (permissions >> 6 & 7)).putInt(-1);
+    acl.putShort(OWNING_GROUP).putShort((short) (permissions >> 3 & 7)).putInt(-1);
+    acl.putShort(OTHERS).putShort((short) (permissions & 7)).putInt(-1);
+    try {
+      NativeFiles.setExtendedAttribute(file, ACCESS, acl.array());
+      return true;
+    } catch (IOException e) {
+      log.warn("A file loses its setuid or setgid bit with its new mode: {}", e.getMessage());
+      return false;
+    }
+  }
+
   /**
    * Copies the ACL of the file {@code from} to the file {@code to}. Entries for named users and
    * groups are unchanged. The entries for the owning group and for others are reduced to the
    * permissions in {@code mode}.
    */
   static void copyAclRestrictedToMode(Path from, Path to, int mode) throws IOException {
-    ByteBuffer acl =
-        ByteBuffer.wrap(NativeFiles.getExtendedAttribute(from, ACCESS))
-            .order(ByteOrder.LITTLE_ENDIAN);
+    ByteBuffer acl = readAccessAcl(from);
     for (int at = HEADER_BYTES; at + ENTRY_BYTES <= acl.limit(); at += ENTRY_BYTES) {
       int oldPermissions = acl.getShort(at + 2);
       int newPermissions =

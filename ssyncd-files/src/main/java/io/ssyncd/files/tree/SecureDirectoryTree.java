@@ -166,14 +166,15 @@ final class SecureDirectoryTree implements Closeable {
   /**
    * Sets a directory's owner, group and mode from a manifest entry. Permissions that the entry does
    * not grant are removed first, so that the directory is never temporarily open to more users. An
-   * existing ACL is kept.
+   * existing ACL is kept, and so are the setgid and sticky bits.
    */
   void setOwnerAndMode(String path, TreeEntry directory) throws IOException {
     boolean hasAcl = restrictDirectoryPermissions(path, directory);
-    if (hasAcl) {
-      owners.setOwner(attributeView(path), directory);
-    } else {
-      owners.setOwnerAndMode(attributeView(path), directory);
+    owners.setOwner(attributeView(path), directory);
+    if (!hasAcl) {
+      try (NativeFiles.Directory open = NativeFiles.openDirectory(root, path)) {
+        PosixAcls.setDirectoryPermissions(open.path(), directory.mode());
+      }
     }
   }
 
@@ -193,7 +194,7 @@ final class SecureDirectoryTree implements Closeable {
       int oldMode = FileStat.of(open.path()).permissions();
       int commonMode = oldMode & (manifestEntry.mode() | 0700);
       if (commonMode != oldMode) {
-        Path unused = Files.setAttribute(open.path(), "unix:mode", commonMode);
+        PosixAcls.setDirectoryPermissions(open.path(), commonMode);
       }
       return false;
     }
@@ -220,6 +221,20 @@ final class SecureDirectoryTree implements Closeable {
       view.setPermissions(OwnFiles.permissionsOf(entry.mode() & FileStat.of(file).permissions()));
     }
     owners.setOwnerAndMode(view, entry);
+  }
+
+  /** Sets a file's mode and keeps its setuid and setgid bits. Returns false if it cannot. */
+  boolean trySetModeInPlace(TreeEntry entry) throws IOException {
+    writeObserver.beforeWrite("chmod " + entry.path());
+    try (NativeFiles.Directory parent =
+        NativeFiles.openDirectory(root, FileSetContentValidator.parentPath(entry.path()))) {
+      Path pinned = parent.path().resolve(lastPathComponent(entry.path()));
+      if (PosixAcls.hasAccessAcl(pinned)) {
+        PosixAcls.copyAclRestrictedToMode(pinned, pinned, entry.mode());
+        return true;
+      }
+      return PosixAcls.trySetPermissionsInPlace(pinned, entry.mode());
+    }
   }
 
   /**

@@ -2,11 +2,13 @@ package io.ssyncd.files.cluster;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.files.DirectoryAccess;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.OverwrittenLocalEdit;
 import io.ssyncd.log.ReplicatedLog;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.SortedMap;
@@ -57,9 +59,19 @@ class ConflictCopyReportTest {
               setup,
               "",
               report,
-              ""));
+              "",
+              new DirectoryAccess("o".repeat(32), "g".repeat(32), 0750, 0, true)));
     }
     return states;
+  }
+
+  @Test
+  void readsTheStateOfAMemberThatReportsNoTopDirectory() throws Exception {
+    SortedMap<String, FileSetMemberState> all = states(2, report("x", 1));
+    all.replaceAll((name, state) -> state.withTopDirectory(null));
+    byte[] response = FileSetMemberState.encode(all);
+    assertThat(FileSetMemberState.decode(Arrays.copyOf(response, response.length - 2)))
+        .isEqualTo(all);
   }
 
   @Test

@@ -1,6 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.BlobStore;
+import io.ssyncd.files.DirectoryAccess;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.files.FileSetRefusedException;
 import io.ssyncd.files.FileSetRefusedException.RefusalReason;
@@ -27,6 +28,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -250,6 +252,16 @@ final class FakeHost {
       set = next;
       dead = false;
       return this;
+    }
+
+    @Override
+    public Optional<DirectoryAccess> readTopDirectoryAccess() {
+      return Optional.empty();
+    }
+
+    @Override
+    public void restrictTopDirectory(DirectoryAccess original) {
+      throw new AssertionError("the simulated directory has no permissions");
     }
 
     private void checkAlive() {

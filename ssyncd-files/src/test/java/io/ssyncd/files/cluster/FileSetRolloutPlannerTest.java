@@ -53,7 +53,8 @@ class FileSetRolloutPlannerTest {
         new FileSetSettingsDigest(List.of(), ""),
         "",
         ConflictCopyReport.NONE,
-        "");
+        "",
+        null);
   }
 
   private void setStagingProgress(

@@ -75,6 +75,33 @@ class PosixAclsTest {
     }
   }
 
+  private static int modeWithSpecialBits(Path file) throws IOException {
+    return FileStat.of(file).mode() & 07777;
+  }
+
+  @Test
+  void originalKeepsItsSetuidAndSetgidBitsUntilItsContentsChange() throws Exception {
+    Path tool = one.write("bin/tool", "1").etc.resolve("bin/tool");
+    Path bin = one.etc.resolve("bin");
+    chmod(tool, 04750);
+    chmod(bin, 02750);
+    Manifest first = one.collect();
+    one.applyVersion(1, first, one);
+    two.applyVersion(1, first, one);
+    assertThat(modeWithSpecialBits(two.etc.resolve("bin/tool"))).isEqualTo(0750);
+
+    chmod(two.etc.resolve("bin/tool"), 0755);
+    chmod(two.etc.resolve("bin"), 0705);
+    Manifest second = two.collect();
+    one.applyVersion(2, second, two);
+    assertThat(modeWithSpecialBits(tool)).isEqualTo(04755);
+    assertThat(modeWithSpecialBits(bin)).isEqualTo(02705);
+    assertThat(one.collect()).isEqualTo(second);
+
+    one.applyVersion(3, two.write("bin/tool", "2").collect(), two);
+    assertThat(modeWithSpecialBits(tool)).isEqualTo(0755);
+  }
+
   @Test
   void doesNotPublishFileThatHasAnAcl() throws Exception {
     Path key = one.write("a.cfg", "1").write("shop.key", "secret").etc.resolve("shop.key");
