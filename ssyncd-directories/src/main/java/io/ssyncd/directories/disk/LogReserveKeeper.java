@@ -4,6 +4,8 @@ import static io.ssyncd.directories.disk.SystemCalls.LIBC;
 
 import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,12 +31,18 @@ public final class LogReserveKeeper implements Runnable {
 
   private static final int AT_FDCWD = -100;
 
+  // From linux/fs.h, for 64-bit hosts.
+  private static final long FS_IOC_GETFLAGS = 0x80086601L;
+  private static final long FS_IOC_SETFLAGS = 0x40086602L;
+  private static final int FS_NOCOW_FL = 0x00800000;
+
   private final DiskReserve reserve;
   private final List<Path> sharedDirectories;
   private final long minFreeBytes;
   private final long targetBytes;
   private long wantedBytes;
   private boolean failureLogged;
+  private boolean copyOnWriteHandled;
 
   /** The type of the log's file system; empty until the first run. Tests set it. */
   String fileSystem = "";
@@ -71,14 +79,18 @@ public final class LogReserveKeeper implements Runnable {
     try {
       long held = reserve.bytes();
       fileSystem = fileSystem.isEmpty() ? Files.getFileStore(directory).type() : fileSystem;
-      // With copy-on-write, a flush of the log can need new blocks, and cannot be retried.
-      // A reserve would count as free space, and so prevent the halt that precedes that failure.
-      boolean copiesOnWrite = copiesOnWrite(fileSystem);
+      // On ZFS, a flush of the log can need new blocks, and cannot be retried. A reserve would
+      // count as free space, and so prevent the halt that precedes that failure.
+      boolean zfs = fileSystem.endsWith("zfs");
       boolean shares = sharedDirectories.stream().anyMatch(each -> shareSpace(each, directory));
-      if (shares && copiesOnWrite) {
+      if (shares && zfs) {
         warnOnce(fileSystem + " needs new blocks for every write");
       }
-      if (shares && !copiesOnWrite) {
+      if (shares && fileSystem.equals("btrfs") && !copyOnWriteHandled) {
+        copyOnWriteHandled = true;
+        disableCopyOnWrite(directory);
+      }
+      if (shares && !zfs) {
         long free = directory.toFile().getUsableSpace();
         // A new reserve takes at most half of the space above the threshold of disk-low. It then
         // takes back whatever a compaction frees.
@@ -91,7 +103,7 @@ public final class LogReserveKeeper implements Runnable {
             missing -= DiskReserve.FILE_BYTES) {
           reserve.grow(LogReserveKeeper::allocate);
         }
-      } else if (copiesOnWrite || sharedDirectories.stream().allMatch(Files::isDirectory)) {
+      } else if (zfs || sharedDirectories.stream().allMatch(Files::isDirectory)) {
         while (held > 0 && reserve.shrink()) {
           held -= DiskReserve.FILE_BYTES;
         }
@@ -109,6 +121,31 @@ public final class LogReserveKeeper implements Runnable {
               + " Move data-dir to another file system, or give the directory a quota.",
           reserve.logDirectory(),
           cause);
+    }
+  }
+
+  /**
+   * Does what {@code chattr +C} does, so that new segments are overwritten in place. With
+   * copy-on-write, each flush frees a block that an upload can take, which drains the reserve.
+   */
+  private static void disableCopyOnWrite(Path directory) {
+    byte[] path = (directory + "\0").getBytes(StandardCharsets.UTF_8);
+    ByteBuffer flags = ByteBuffer.allocate(Long.BYTES).order(ByteOrder.nativeOrder());
+    int fd = LIBC.openat(AT_FDCWD, path, OpenFlags.O_CLOEXEC.intValue(), 0);
+    try {
+      if (fd < 0
+          || LIBC.ioctl(fd, FS_IOC_GETFLAGS, flags.array()) < 0
+          || LIBC.ioctl(fd, FS_IOC_SETFLAGS, flags.putInt(0, flags.getInt(0) | FS_NOCOW_FL).array())
+              < 0) {
+        String cause = Errno.valueOf(SystemCalls.errno()).description();
+        log.warn(
+            "Cannot turn off copy-on-write in {} ({}), so a full disk uses up the Raft log's"
+                + " reserve sooner.",
+            directory,
+            cause);
+      }
+    } finally {
+      LIBC.close(fd);
     }
   }
 

@@ -13,9 +13,8 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class LogReserveKeeperTest {
   @ParameterizedTest
-  @CsvSource({"zfs,false", "fuse.zfs,false", "btrfs,false", "ext4,true"})
-  void keepsNoReserveWithCopyOnWrite(String type, boolean kept, @TempDir Path dir)
-      throws IOException {
+  @CsvSource({"zfs,false", "fuse.zfs,false", "btrfs,true", "ext4,true"})
+  void keepsNoReserveOnZfs(String type, boolean kept, @TempDir Path dir) throws IOException {
     DiskReserve reserve = new DiskReserve(dir);
     reserve.grow(Files::createFile);
     LogReserveKeeper keeper = new LogReserveKeeper(dir, List.of(dir), dir.toFile().getTotalSpace());

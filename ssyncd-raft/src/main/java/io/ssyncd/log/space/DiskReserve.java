@@ -10,6 +10,10 @@ import java.nio.file.Path;
  * A write that finds the disk full deletes one placeholder and is retried. Releasing them all at
  * once would only give the space to the program that fills the disk.
  *
+ * <p>Every write of the running log must go through this class, even one that overwrites existing
+ * bytes, because that needs a new block on btrfs. btrfs reserves the block during write(2), so the
+ * flush that follows needs no retry.
+ *
  * <p>The files are numbered from 0. Without any, this class has no effect. Thread-safe.
  */
 public record DiskReserve(Path logDirectory) {
@@ -20,6 +24,11 @@ public record DiskReserve(Path logDirectory) {
   /** A write that can be repeated after a failure. */
   public interface Write<T> {
     T run() throws IOException;
+  }
+
+  /** A {@link Write} without a result. */
+  public interface Overwrite {
+    void run() throws IOException;
   }
 
   /** Creates a file with {@link #FILE_BYTES} of allocated space. */
@@ -90,6 +99,16 @@ public record DiskReserve(Path logDirectory) {
     }
   }
 
+  /** Like {@link #write}. */
+  public void overwrite(Overwrite overwrite) throws IOException {
+    boolean unused =
+        write(
+            () -> {
+              overwrite.run();
+              return true;
+            });
+  }
+
   /**
    * Java reports the cause only as text, which may be translated, so this also tests for free
    * blocks and inodes. Neither test needs a file descriptor.
@@ -107,8 +126,8 @@ public record DiskReserve(Path logDirectory) {
   }
 
   /**
-   * Prepares for a new file whose write cannot be retried. A trial write is used, because the
-   * reported free space omits the blocks that only root may use.
+   * Prepares for a write that cannot be retried. A trial write is used, because the reported free
+   * space omits the blocks that only root may use.
    */
   public void makeRoom(int bytes) throws IOException {
     if (count() > 0) {

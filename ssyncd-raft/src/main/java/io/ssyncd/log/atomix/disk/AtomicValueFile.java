@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix.disk;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.io.Checksums;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -42,6 +43,7 @@ public final class AtomicValueFile implements AutoCloseable {
 
   private final Path file;
   private final FileChannel channel;
+  private final DiskReserve reserve;
   private final ByteBuffer encoded = ByteBuffer.allocateDirect(MAX_ENCODED_BYTES);
   private long sequence;
   private byte[] record;
@@ -51,6 +53,7 @@ public final class AtomicValueFile implements AutoCloseable {
   private AtomicValueFile(Path file, FileChannel channel, Slot newest) {
     this.file = file;
     this.channel = channel;
+    this.reserve = new DiskReserve(directoryOf(file));
     this.sequence = newest.sequence;
     this.record = newest.record;
   }
@@ -157,11 +160,9 @@ public final class AtomicValueFile implements AutoCloseable {
     return bytes.putInt(Checksums.crc32c(bytes.array(), bytes.position())).flip();
   }
 
-  private static void writeFully(FileChannel channel, ByteBuffer bytes, long offset)
-      throws IOException {
-    long position = offset;
+  private void writeFully(ByteBuffer bytes, long offset) throws IOException {
     while (bytes.hasRemaining()) {
-      position += channel.write(bytes, position);
+      reserve.write(() -> channel.write(bytes, offset + bytes.position()));
     }
   }
 
@@ -183,7 +184,7 @@ public final class AtomicValueFile implements AutoCloseable {
   void write(byte[] newValue, FsyncPolicy durability) throws IOException {
     long number = sequence + 1;
     encoded.clear().put(encode(number, newValue)).flip();
-    writeFully(channel, encoded, number % 2 == 0 ? SLOT_BYTES : 0);
+    writeFully(encoded, number % 2 == 0 ? SLOT_BYTES : 0);
     if (durability == FsyncPolicy.SYNCED) {
       channel.force(false);
     }

@@ -1,6 +1,7 @@
 package io.ssyncd.log.atomix.disk;
 
 import io.ssyncd.log.io.Checksums;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.Closeable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -22,6 +23,7 @@ public final class CommitIndexFile implements Closeable {
   private static final int CONTENT_BYTES = 5 * Long.BYTES;
 
   private final RandomAccessFile file;
+  private final DiskReserve reserve;
 
   /**
    * What a member knew when its commit index last advanced.
@@ -57,6 +59,7 @@ public final class CommitIndexFile implements Closeable {
   public CommitIndexFile(Path directory) throws IOException {
     // Unlike a FileChannel, this file stays open when the writing thread is interrupted.
     file = new RandomAccessFile(directory.resolve(FILE).toFile(), "rw");
+    reserve = new DiskReserve(directory);
   }
 
   /** Returns the content, unless the file is empty or damaged. */
@@ -83,8 +86,11 @@ public final class CommitIndexFile implements Closeable {
         .putLong(content.logEnd)
         .putLong(content.boot)
         .putInt(Checksums.crc32c(bytes.array(), CONTENT_BYTES));
-    file.seek(0);
-    file.write(bytes.array());
+    reserve.overwrite(
+        () -> {
+          file.seek(0);
+          file.write(bytes.array());
+        });
   }
 
   @Override

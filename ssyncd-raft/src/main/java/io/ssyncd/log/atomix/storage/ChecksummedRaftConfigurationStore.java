@@ -9,6 +9,7 @@ import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
 import io.ssyncd.log.atomix.disk.TermFile;
+import io.ssyncd.log.space.DiskReserve;
 import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -27,10 +28,14 @@ import org.jspecify.annotations.Nullable;
  * <p>Used on the Raft thread.
  */
 public final class ChecksummedRaftConfigurationStore extends MetaStore {
+  /** Exceeds what Atomix writes for a configuration. */
+  private static final int CONFIGURATION_ROOM_BYTES = 64 * 1024;
+
   private final ChecksummedFile backupCopy;
   private final Serializer serializer = Serializer.using(RaftKryoRegistrations.STORAGE);
 
   private final RandomAccessFile termFile;
+  private final DiskReserve reserve;
   private final FatalErrorHandler halt;
   private byte @Nullable [] stored;
 
@@ -40,6 +45,7 @@ public final class ChecksummedRaftConfigurationStore extends MetaStore {
     this.backupCopy = RaftConfigurationFile.backupFile(storage.directory().toPath());
     this.termFile =
         new RandomAccessFile(new File(storage.directory(), storage.prefix() + ".meta"), "rw");
+    this.reserve = new DiskReserve(storage.directory().toPath());
     this.halt = halt;
     Configuration verified = super.loadConfiguration();
     this.stored = verified == null ? null : serializer.encode(verified);
@@ -51,7 +57,7 @@ public final class ChecksummedRaftConfigurationStore extends MetaStore {
   @Override
   public synchronized void storeTerm(long term) {
     try {
-      TermFile.write(termFile, term);
+      reserve.overwrite(() -> TermFile.write(termFile, term));
     } catch (IOException e) {
       throw halt.halt("cannot write the Raft term to disk: " + e, e);
     }
@@ -77,6 +83,11 @@ public final class ChecksummedRaftConfigurationStore extends MetaStore {
     byte[] encoded = serializer.encode(configuration);
     backupCopy.write(encoded);
     stored = encoded;
+    try {
+      reserve.makeRoom(CONFIGURATION_ROOM_BYTES);
+    } catch (IOException e) {
+      throw new UncheckedIOException("the disk has no space for the Raft configuration", e);
+    }
     super.storeConfiguration(configuration);
   }
 }
