@@ -12,8 +12,9 @@ public enum FileSetWarning implements WarningType {
       "The configuration of a [file set](../guides/file-sets.md) differs between members, one"
           + " member lacks the file set, or two members share one directory. The message names the"
           + " keys that differ. The leader's configuration decides which members hold the file set."
-          + " No change to a file set can be published until the configuration of every member,"
-          + " including witnesses, has a `files` section.",
+          + " The cluster's first version is published only after the configuration of every"
+          + " member, including witnesses, has a `files` section. The warning also appears if a"
+          + " member cannot apply another member's restriction of `path`; its log gives the cause.",
       "Make `files.sets` the same on all members, and run `ssyncdctl reload` there. Changes to"
           + " `path` and `members` need a restart."),
   FILES_UNPUBLISHED(
