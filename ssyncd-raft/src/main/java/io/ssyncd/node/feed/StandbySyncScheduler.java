@@ -174,7 +174,6 @@ public final class StandbySyncScheduler implements TableListener {
   }
 
   private void startWriteIfDue(StandbySyncTracker feed, long nowNanos) {
-    LocalFeed local = feed.localFeed();
     feed.onVipObserved(vip.get().mayReceiveClients());
     boolean serving = mayProxyHaveClients(feed, nowNanos);
     if (feed.isNewProxyWaitingForWrite()) {

@@ -171,7 +171,10 @@ final class Site {
                 mode == Mode.STRICT_GATE ? NodeConfig.Gate.STRICT : NodeConfig.Gate.PRIORITY),
             NodeConfig.Limits.of(Map.of()),
             NodeConfig.DIGEST_EVERY,
-            List.of())
+            NodeConfig.Materialise.ON_PROMOTION,
+            NodeConfig.CLOCK_LIMIT,
+            List.of(),
+            NodeConfig.COMMIT_INTERVAL)
         .withMaterialise(NodeConfig.Materialise.continuous(Set.of(proxies.feed().kind())));
   }
 

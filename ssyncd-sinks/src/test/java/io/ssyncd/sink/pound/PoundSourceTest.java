@@ -551,7 +551,7 @@ class PoundSourceTest extends PoundFixture {
     pound.addSession(0, 0, key("newer"), 1);
     table.put(session(0, 0, 0, "newer", 50));
     table.put(session(0, 0, 0, "only-here", 50));
-    PoundEndpoint endpoint = startIngest();
+    startIngest();
 
     awaitWithTimeout().until(() -> table.size() == 3);
     awaitWithTimeout()
