@@ -120,7 +120,8 @@ public final class DirectoryIndex implements AutoCloseable {
     /** The number of deletions that made the brake hold, or 0 if it does not hold. */
     BRAKE,
     /**
-     * When a restore began to hold all deletions and replacements, in milliseconds since the epoch.
+     * When a restore was noticed, in milliseconds since the epoch. It is 0 again once no change is
+     * held, and the restore cannot be running any more.
      */
     RESTORED,
     /** The highest sequence number of an expired tombstone. */
@@ -137,6 +138,7 @@ public final class DirectoryIndex implements AutoCloseable {
   public record Cursor(long writer, long sequence) {}
 
   public final EntryTable entries;
+  public final EarlierTable earlier;
   public final HeldTable held;
   public final PendingTable pending;
   public final KeptTable kept;
@@ -159,14 +161,15 @@ public final class DirectoryIndex implements AutoCloseable {
       }
       variables = new Variables(db);
       IndexConversion.apply(db, variables);
+      kept = new KeptTable(db, variables);
+      earlier = new EarlierTable(db, kept);
     } catch (IOException | RuntimeException e) {
       db.close();
       throw e;
     }
-    entries = new EntryTable(db, variables);
+    entries = new EntryTable(db, variables, earlier);
     held = new HeldTable(db);
     pending = new PendingTable(db);
-    kept = new KeptTable(db, variables);
     intents = new IntentTable(db);
   }
 
@@ -191,8 +194,8 @@ public final class DirectoryIndex implements AutoCloseable {
   public void setExemptions(long settingHash, Predicate<String> exempt) {
     entries.exempt = exempt;
     db.definePredicate("deletion_counts", this::countsTowardsMaxDelete);
+    db.definePredicate("is_exempt", (path, version) -> exempt.test(path));
     if (settingHash != get(Variable.EXEMPTIONS)) {
-      db.definePredicate("is_exempt", (path, version) -> exempt.test(path));
       set(
           Variable.EXEMPT_FILES,
           db.number(
@@ -203,7 +206,12 @@ public final class DirectoryIndex implements AutoCloseable {
 
   /** Returns whether a file's deletion would now count towards {@code max-delete}. */
   public boolean countsTowardsMaxDelete(String path, Version version) {
-    return !version.isShortLivedAt(System.currentTimeMillis()) && !entries.exempt.test(path);
+    return !version.isShortLivedAt(System.currentTimeMillis()) && !isExempt(path);
+  }
+
+  /** Returns whether {@code max-delete-exempt} selects a path. */
+  public boolean isExempt(String path) {
+    return entries.exempt.test(path);
   }
 
   public boolean isJoining() {

@@ -27,6 +27,7 @@ public final class EntryTable {
 
   private final Database db;
   private final Variables variables;
+  private final EarlierTable earlier;
 
   /** Selects the files for {@link Variable#EXEMPT_FILES}. */
   Predicate<String> exempt = path -> false;
@@ -59,7 +60,8 @@ public final class EntryTable {
    */
   public record Child(String name, long fingerprint) {}
 
-  EntryTable(Database db, Variables variables) {
+  EntryTable(Database db, Variables variables, EarlierTable earlier) {
+    this.earlier = earlier;
     this.db = db;
     this.variables = variables;
   }
@@ -169,12 +171,15 @@ public final class EntryTable {
   /** Stores a local change that has waited for its publication. */
   public void put(
       String path, @Nullable Row replaced, Version version, long fingerprint, long waitedMs) {
+    long now = System.currentTimeMillis();
     if (replaced != null) {
       count(path, replaced.version(), -1);
+      if (!replaced.version().content().hasSameData(version.content())) {
+        earlier.add(path, replaced.version().content(), now);
+      }
     }
     count(path, version, 1);
     Content live = version.live();
-    long now = System.currentTimeMillis();
     variables.set(Variable.CHANGED, now);
     long sequence = variables.add(Variable.SEQUENCE, 1);
     recent.put(path, Optional.of(new Row(sequence, path, fingerprint, now - waitedMs, version)));
@@ -241,6 +246,7 @@ public final class EntryTable {
 
   private void expire(Row row) {
     forget(row);
+    earlier.remove(row.path());
     variables.set(Variable.EXPIRED, Math.max(variables.get(Variable.EXPIRED), row.sequence()));
   }
 

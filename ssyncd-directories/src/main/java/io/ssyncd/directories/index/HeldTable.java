@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The local changes that are inspected but not yet published: deletions, replacements by older
- * files, and all changes on a receive-only member. Times are from the monotonic clock.
+ * files, the changes of a restore, and all changes on a receive-only member. Times are from the monotonic clock.
  */
 public final class HeldTable {
   /** Selects all changes, except those that wait for {@link Wait#REFUSED_TARGET}. */
@@ -196,6 +196,14 @@ public final class HeldTable {
 
   public void scanEnded(long now) {
     db.update("UPDATE held SET wait = 1, since = ? WHERE wait = 2", now);
+  }
+
+  /** Counts the absent files, except exempt ones, of the scan that {@link #scanEnded} at a time. */
+  public long countAbsentInScan(long ended) {
+    return db.number(
+        "SELECT count(*) FROM held JOIN entry USING(parent, name) WHERE wait = 1 AND since = ?"
+            + " AND held.rename_key IS NOT NULL AND NOT is_exempt(parent, name, version)",
+        ended);
   }
 
   /**

@@ -6,6 +6,7 @@ import io.ssyncd.directories.KeptFile.Reason;
 import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.disk.Descriptor;
 import io.ssyncd.directories.disk.EntryStat;
+import io.ssyncd.directories.disk.Staging;
 import io.ssyncd.directories.disk.Tree;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
@@ -16,12 +17,14 @@ import io.ssyncd.directories.index.HeldTable.Ready;
 import io.ssyncd.directories.index.KeptTable.Kept;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.DeletionBrake;
+import io.ssyncd.directories.merge.RestoreRules;
 import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.merge.Version.Origin;
 import io.ssyncd.log.concurrent.Pacer;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
@@ -32,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * Publishes the changes in the {@link HeldTable} unless the {@link DeletionBrake} holds them, and
  * lets an operator confirm or revert them. Thread-safe.
  *
- * <p>If an outdated marker appears under a running daemon, every deletion and replacement is held
+ * <p>If an outdated marker appears under a running daemon, every change to a known path is held
  * for an hour, because the restore of a backup may still be running. The {@link RestoreDetector}
  * can start the same hold.
  */
@@ -55,6 +58,10 @@ final class HeldChanges {
   private final DirectoryIndex index;
   private final Publisher publisher;
   private final KeptFiles keptFiles;
+
+  // The store's lock guards these two fields.
+  private long firstScanEnded = Long.MAX_VALUE;
+  private boolean firstScanJudged;
 
   HeldChanges(Store store, Publisher publisher, KeptFiles keptFiles) {
     this.store = store;
@@ -139,13 +146,35 @@ final class HeldChanges {
     return store.locked(() -> index.held.page(inspectedUntil, last, Store.BATCH));
   }
 
+  /** Releases the deletions that a scan has found. The caller holds the lock. */
+  void scanEnded() {
+    long now = Store.now();
+    index.held.scanEnded(now);
+    firstScanEnded = Math.min(firstScanEnded, now);
+  }
+
+  /** The first scan's deletions are counted once, when the renames among them are published. */
+  private boolean deletedTooManyWhileStopped(long inspectedUntil) {
+    if (firstScanJudged || inspectedUntil <= firstScanEnded) {
+      return false;
+    }
+    firstScanJudged = true;
+    return RestoreRules.mustHoldDeletions(
+        store.config.maxDeletePercent(), index.held.countAbsentInScan(firstScanEnded));
+  }
+
   private Ready readyUnlessBraked(long inspectedUntil) {
+    if (!store.restoreMayBeRunning() && index.held.isEmpty()) {
+      index.set(Variable.RESTORED, 0);
+    }
+    boolean restored =
+        deletedTooManyWhileStopped(inspectedUntil) || index.get(Variable.RESTORED) != 0;
     Ready ready = index.held.countReady(inspectedUntil);
     long files = index.get(Variable.FILES);
     long brake = index.get(Variable.BRAKE);
     boolean mustHold =
         ready.files() > 0
-            && (store.restoreMayBeRunning()
+            && (restored
                 || DeletionBrake.mustHold(
                     store.config.maxDeletePercent(),
                     files - index.get(Variable.EXEMPT_FILES),
@@ -237,10 +266,15 @@ final class HeldChanges {
       publisher.changed(path, true, false);
       return false;
     }
-    if (row.version().isLiveDirectory() && index.entries.hasLiveChildren(path)) {
+    Content content = held.content();
+    if (row.version().isLiveDirectory()
+        && (content == null || !content.isDirectory())
+        && index.entries.hasLiveChildren(path)) {
       return false;
     }
-    Content content = held.content();
+    if (content != null && !publishParent(tree, path)) {
+      return false;
+    }
     Version next =
         content == null
             ? index.tombstoneOf(row, Origin.DELETED)
@@ -254,6 +288,17 @@ final class HeldChanges {
                     index.nextDot().counter());
     store.put(path, row, next, held.fingerprint());
     return true;
+  }
+
+  /** A restore may have brought back the entry's directory too. */
+  private boolean publishParent(Tree tree, String path) {
+    try {
+      publisher.publishDirectory(tree, store.newReader(tree), RawPaths.parent(path), new HashSet<>());
+      return true;
+    } catch (IOException e) {
+      publisher.failures.put(path, String.valueOf(e.getMessage()));
+      return false;
+    }
   }
 
   private boolean isStillOnDisk(Tree tree, Held held) {
@@ -313,16 +358,27 @@ final class HeldChanges {
         publisher.changed(path, true, false);
         return;
       }
+      Content live = row == null ? null : row.version().live();
+      boolean sameData = live != null && content != null && live.hasSameData(content);
+      if (live != null && live.isDirectory() && sameData) {
+        resetAttributes(tree, path, live);
+        return;
+      }
       if (content != null && parent != null) {
-        if (!content.isDirectory()) {
+        if (content.isDirectory()) {
+          parent.removeDirectory(RawPaths.name(path));
+        } else {
+          // A file that differs only in its attributes returns like a renamed one.
           keptFiles.keep(
               tree,
               parent,
               RawPaths.name(path),
               new Kept(
-                  KeptFiles.newId(), path, Reason.CONFLICT, System.currentTimeMillis(), content));
-        } else if (row == null || !row.version().isLiveDirectory()) {
-          parent.removeDirectory(RawPaths.name(path));
+                  KeptFiles.newId(),
+                  path,
+                  sameData ? Reason.MOVED : Reason.CONFLICT,
+                  System.currentTimeMillis(),
+                  content));
         }
         tree.syncLater(parent);
         publisher.changed(path, false, false);
@@ -335,6 +391,14 @@ final class HeldChanges {
       if (problems.size() < PathReports.EXAMPLES) {
         problems.add(RawPaths.display(path) + " was not reverted: " + e.getMessage());
       }
+    }
+  }
+
+  private static void resetAttributes(Tree tree, String path, Content content) throws IOException {
+    Descriptor directory = tree.directory(path);
+    if (directory != null) {
+      Staging.setAttributes(directory, content, /* withAcl= */ true);
+      tree.syncLater(directory);
     }
   }
 }

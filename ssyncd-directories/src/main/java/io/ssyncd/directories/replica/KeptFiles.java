@@ -48,6 +48,7 @@ final class KeptFiles {
   private static final Pattern DAY = Pattern.compile("\\d{4}-\\d\\d-\\d\\d");
 
   final TrashEvictor evictor;
+  final Signal conflictKept = new Signal();
   private final Store store;
   private final KeptTable table;
 
@@ -95,21 +96,27 @@ final class KeptFiles {
   /** Lists a file that is already in its place. */
   void register(Tree tree, Kept kept) throws IOException {
     table.put(kept);
-    ByteArrayOutputStream attributes = new ByteArrayOutputStream();
-    kept.content().writeTo(new DataOutputStream(attributes));
     unwritten
         .computeIfAbsent(directory(kept.reason(), kept.time()), unused -> new StringBuilder())
-        .append(
-            String.join(
-                " ",
-                name(kept.id()),
-                Long.toString(kept.time()),
-                kept.reason().name(),
-                Base64.getEncoder().encodeToString(attributes.toByteArray()),
-                RawPaths.display(kept.path())))
+        .append(catalogueLine(kept))
         .append('\n');
     tree.syncLater(directory(tree, kept));
-    unloggedConflicts += kept.reason() == Reason.CONFLICT ? 1 : 0;
+    if (kept.reason() == Reason.CONFLICT) {
+      unloggedConflicts++;
+      conflictKept.raise();
+    }
+  }
+
+  static String catalogueLine(Kept kept) throws IOException {
+    ByteArrayOutputStream attributes = new ByteArrayOutputStream();
+    kept.content().writeTo(new DataOutputStream(attributes));
+    return String.join(
+        " ",
+        name(kept.id()),
+        Long.toString(kept.time()),
+        kept.reason().name(),
+        Base64.getEncoder().encodeToString(attributes.toByteArray()),
+        RawPaths.display(kept.path()));
   }
 
   void writeCatalogues(Tree tree) {
@@ -154,6 +161,7 @@ final class KeptFiles {
       }
     }
     store.runLocked(() -> store.index.set(Variable.KEPT_UNREAD, 0));
+    conflictKept.raise();
   }
 
   private void readCatalogue(Tree tree, Descriptor file) throws IOException {
@@ -180,7 +188,7 @@ final class KeptFiles {
   }
 
   /** Returns null for a line that a crash has cut short. */
-  private @Nullable Kept parse(String line) {
+  @Nullable Kept parse(String line) {
     String[] fields = line.split(" ", 5);
     try {
       Content content =
@@ -267,7 +275,7 @@ final class KeptFiles {
   }
 
   /**
-   * Stops counting the losers of conflicts that an operator has deleted by hand.
+   * Stops counting the losers of conflicts that are gone. {@link ConflictBackups} may return them.
    *
    * @param trashToo whether to check the trash too, whose deleted files keep their rows in a crash
    */

@@ -28,6 +28,12 @@ final class Protocol {
   static final int DESCRIBE_PATHS = 8;
   static final int DELETE_KEPT = 9;
 
+  /** See {@link PrefixCheck}. Release 1.3.0 does not support it. */
+  static final int COMPARE_PREFIX = 10;
+
+  /** The error for an unknown type, which follows this text. All releases use the same words. */
+  static final String UNSUPPORTED = "this release does not support directory requests of type ";
+
   /** The longest silence of a working peer, which may be waiting for its disk. */
   static final Duration TIMEOUT = Duration.ofSeconds(30);
 
@@ -55,6 +61,11 @@ final class Protocol {
     bytes.write(type);
     fields.writeTo(new DataOutputStream(bytes));
     return bytes.toByteArray();
+  }
+
+  /** Returns whether a request has failed because the peer runs an earlier release. */
+  static boolean isUnsupported(IOException failure) {
+    return String.valueOf(failure.getMessage()).contains(UNSUPPORTED);
   }
 
   /** Writes a range of a file as chunks, and the value that ends them. */

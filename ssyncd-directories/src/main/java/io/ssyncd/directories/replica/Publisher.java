@@ -97,11 +97,11 @@ final class Publisher {
   private record Finding(
       Known known, @Nullable EntryStat stat, @Nullable Content content, boolean open) {}
 
-  Publisher(Store store, Watcher watcher) {
+  Publisher(Store store, Watcher watcher, RestoreDetector restoreDetector) {
     this.store = store;
     this.config = store.config;
     this.watcher = watcher;
-    this.restoreDetector = new RestoreDetector(store);
+    this.restoreDetector = restoreDetector;
     this.eventsLostSince =
         Store.fromWallClock(store.locked(() -> store.index.get(Variable.CAUGHT_UP)));
   }
@@ -159,9 +159,8 @@ final class Publisher {
     return unscannedSince() == Long.MAX_VALUE && queued() == 0;
   }
 
-  /** Ends the detection of a restore, and queues the changes that have waited for it. */
+  /** Queues the changes that have waited for the {@link #restoreDetector}. */
   void releaseDeferred() {
-    restoreDetector.finish();
     deferred.drain().forEach(changes::add);
   }
 
@@ -352,6 +351,9 @@ final class Publisher {
         } else if (finding.content == null) {
           store.index.held.remove(change.path);
           heldChanged.raise();
+        } else if (mayBeFromRestore(row, finding.known.held, finding.content)) {
+          hold(change.path, stat, finding.content, /* counts= */ true);
+          clearReports(change.path);
         } else {
           publishDirectory(tree, reader, RawPaths.parent(change.path), publishedDirectories);
           publish(
@@ -367,6 +369,21 @@ final class Publisher {
         failures.put(change.path, String.valueOf(e.getMessage()));
       }
     }
+  }
+
+  /**
+   * After a restore was noticed, every change to a known path is held for an hour, and a held one
+   * stays held if it changes again. That includes attributes, which {@code cp -r} does not keep.
+   */
+  private boolean mayBeFromRestore(@Nullable Row row, @Nullable Held held, Content content) {
+    if (row == null || store.receiveOnly || store.index.get(Variable.RESTORED) == 0) {
+      return false;
+    }
+    Content live = row.version().live();
+    // The replacement of a directory is held together with the deletion of its entries.
+    return (store.restoreMayBeRunning() || (held != null && held.content() != null))
+        && (live == null
+            || !(live.isEquivalentTo(content) || (live.isDirectory() && !content.isDirectory())));
   }
 
   private void holdDeletion(Change change, @Nullable Row row) {
@@ -385,7 +402,7 @@ final class Publisher {
   /**
    * Makes sure that the index has a directory and its ancestors before it gets an entry in them.
    */
-  private void publishDirectory(Tree tree, ContentReader reader, String path, Set<String> done)
+  void publishDirectory(Tree tree, ContentReader reader, String path, Set<String> done)
       throws IOException {
     if (path.isEmpty() || store.receiveOnly || done.contains(path)) {
       return;
@@ -436,9 +453,7 @@ final class Publisher {
     } else if (store.receiveOnly) {
       hold(path, stat, content, /* counts= */ false);
     } else {
-      // A backup may have a file under its former name.
-      Version source =
-          row != null && store.restoreMayBeRunning() ? null : publishRenameSource(tree, content);
+      Version source = publishRenameSource(tree, content);
       if (source == null && isReversion(row, content)) {
         hold(path, stat, content, /* counts= */ true);
       } else {
@@ -486,20 +501,15 @@ final class Publisher {
    * Returns whether an entry looks as if it came from a backup that is older than the path's row.
    */
   private boolean isReversion(@Nullable Row row, Content content) {
-    if (row == null || content.isDirectory()) {
+    Content previous = row == null ? null : row.version().live();
+    if (row == null || previous == null || !content.isFile() || previous.hasSameData(content)) {
       return false;
     }
-    Content previous = row.version().content();
-    boolean changed = row.version().isTombstone() || !previous.hasSameData(content);
-    if (store.restoreMayBeRunning()) {
-      // A truncated file, or one from cp -r, has the current time.
-      return changed;
+    if (store.index.earlier.contains(row.path(), content)) {
+      return !store.index.isExempt(row.path());
     }
     // Every edit is older than a file from a member whose clock is ahead.
-    return changed
-        && content.isFile()
-        && !row.version().isTombstone()
-        && content.modifiedNanos() < previous.modifiedNanos()
+    return content.modifiedNanos() < previous.modifiedNanos()
         && previous.modifiedNanos() / NANOS_PER_MS <= System.currentTimeMillis()
         && store.index.countsTowardsMaxDelete(row.path(), row.version());
   }

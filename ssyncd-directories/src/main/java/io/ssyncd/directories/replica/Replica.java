@@ -15,6 +15,7 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -58,6 +59,8 @@ final class Replica implements AutoCloseable {
   private final Watcher watcher = new Watcher();
   private final Publisher publisher;
   private final KeptFiles keptFiles;
+  private final ConflictBackups backups;
+  private final PrefixCheck prefixCheck;
   private final Receiver receiver;
   private final Feed feed;
   private final Map<String, PeerReader> peers = new ConcurrentHashMap<>();
@@ -67,15 +70,17 @@ final class Replica implements AutoCloseable {
   private boolean trashChecked;
   private Set<String> mounts = Set.of();
 
-  Replica(Store store, DirectoryNetwork network, LongAdder fetchedBytes) {
+  Replica(Store store, DirectoryNetwork network, LongAdder fetchedBytes, Path backupDirectory, long logMinFreeBytes) {
     this.store = store;
     this.network = network;
-    this.publisher = new Publisher(store, watcher);
+    this.prefixCheck = new PrefixCheck(store, network);
+    this.publisher = new Publisher(store, watcher, new RestoreDetector(store, prefixCheck));
     this.keptFiles = new KeptFiles(store);
+    this.backups = new ConflictBackups(store, keptFiles, backupDirectory, logMinFreeBytes);
     this.heldChanges = new HeldChanges(store, publisher, keptFiles);
     this.receiver = new Receiver(store, publisher, keptFiles, network, fetchedBytes);
 
-    this.restorer = new Restorer(store, publisher, keptFiles, network, fetchedBytes);
+    this.restorer = new Restorer(store, publisher, keptFiles, backups, network, fetchedBytes);
     this.verifier = new Verifier(store, network);
     this.reporter = new StatusReporter(store, publisher, watcher, peers.values(), fetchedBytes);
     this.feed = new Feed(store, publisher, reporter);
@@ -109,6 +114,7 @@ final class Replica implements AutoCloseable {
     repeat("fetch", () -> fetchPending(false, receiver.mediumPending));
     repeat("fetch-big", () -> fetchPending(true, receiver.bigPending));
     repeat("clean", this::cleanUp);
+    repeat("back-up", backups::maintain);
   }
 
   private void run(String name, Store.Task task) {
@@ -214,10 +220,11 @@ final class Replica implements AutoCloseable {
       directories.forEach(each -> scanner.scan(each, depth));
     }
     // The deferred changes may be the targets of renames, so they precede the release of deletions.
+    publisher.restoreDetector.finish();
     publisher.releaseDeferred();
     store.runLocked(
         () -> {
-          store.index.held.scanEnded(Store.now());
+          heldChanges.scanEnded();
           if (store.index.get(Variable.FIRST_SCAN_ENDED) == 0) {
             store.index.set(Variable.FIRST_SCAN_ENDED, System.currentTimeMillis());
           }
@@ -377,8 +384,8 @@ final class Replica implements AutoCloseable {
       case Protocol.DISMISS, Protocol.DELETE_KEPT -> restorer.serveDiscard(type, in, out);
       case Protocol.DIGEST_TREE, Protocol.DESCRIBE_GROUPS, Protocol.DESCRIBE_PATHS ->
           verifier.serve(type, in, out);
-      default ->
-          throw new IOException("this release does not support directory requests of type " + type);
+      case Protocol.COMPARE_PREFIX -> prefixCheck.serve(in, out);
+      default -> throw new IOException(Protocol.UNSUPPORTED + type);
     }
   }
 

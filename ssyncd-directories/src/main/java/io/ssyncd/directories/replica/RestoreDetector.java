@@ -8,20 +8,26 @@ import io.ssyncd.directories.disk.EntryStat;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.EntryTable.Row;
 import io.ssyncd.directories.merge.Content;
+import io.ssyncd.directories.merge.RestoreRules;
+import io.ssyncd.directories.replica.PrefixCheck.Shortened;
 import io.ssyncd.directories.replica.StopException.Cause;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Notices a backup that was restored over the tree while the daemon was stopped, and that left the
- * current marker in place. The evidence is a file that was written after the stop, but has a
- * modification time from before it. Until the first scan has ended, the {@link Publisher} defers
- * the changes that were made to known paths before the start. Thread-safe.
+ * current marker in place. Until the first scan has ended, the {@link Publisher} defers the changes
+ * that were made to known paths before the start. One file is evidence enough for all of them.
  *
- * <p>If such a file is a new copy and is no newer than the indexed version, the member rejoins. Any
- * other may also be a deployment, so deletions and replacements are held for an operator.
+ * <p>If a new copy has a modification time from before the stop, and is no newer than the indexed
+ * version, the member rejoins. Any other file with such a time may also be a deployment, and the
+ * files that {@link RestoreRules} finds may be a deliberate rollback, so the changes are held for
+ * an operator. Thread-safe.
  */
 final class RestoreDetector {
   private static final Logger log = LoggerFactory.getLogger(RestoreDetector.class);
@@ -32,6 +38,7 @@ final class RestoreDetector {
   private static final int MAX_RENAME_SOURCES = 32;
 
   private final Store store;
+  private final PrefixCheck prefixCheck;
 
   // These times are in milliseconds since the epoch.
   private final long started = System.currentTimeMillis();
@@ -41,7 +48,11 @@ final class RestoreDetector {
   private volatile boolean running;
   private volatile boolean suspected;
 
-  RestoreDetector(Store store) {
+  /** The files that await the {@link PrefixCheck}. The list's monitor guards it. */
+  private final List<Shortened> shortened = new ArrayList<>();
+
+  RestoreDetector(Store store, PrefixCheck prefixCheck) {
+    this.prefixCheck = prefixCheck;
     this.store = store;
     this.caughtUp = store.locked(() -> store.index.get(Variable.CAUGHT_UP));
     this.stoppedIdle = store.locked(() -> store.index.get(Variable.STOPPED_IDLE));
@@ -60,16 +71,23 @@ final class RestoreDetector {
 
   /** Examines an entry that differs from the index. Throws if the member must rejoin. */
   void examine(String path, EntryStat stat, ContentReader reader) throws IOException {
-    long stopped = publishedUntil(stat);
-    if (!mayBeRestored(stat)
-        || !stat.isFile()
-        || NANOSECONDS.toMillis(stat.modifiedNanos()) >= stopped
-        || NANOSECONDS.toMillis(stat.changedNanos()) <= stopped) {
+    if (!mayBeRestored(stat) || !stat.isFile()) {
       return;
     }
     Row row = store.locked(() -> Optional.ofNullable(store.index.entries.get(path))).orElse(null);
-    Content indexed = row == null ? null : row.version().live();
-    if (row == null || indexed == null || !indexed.isFile()) {
+    if (row != null) {
+      examineTimes(row, stat, reader);
+      examineContents(row, stat, reader);
+    }
+  }
+
+  private void examineTimes(Row row, EntryStat stat, ContentReader reader) throws IOException {
+    long stopped = publishedUntil(stat);
+    Content indexed = row.version().live();
+    if (indexed == null
+        || !indexed.isFile()
+        || NANOSECONDS.toMillis(stat.modifiedNanos()) >= stopped
+        || NANOSECONDS.toMillis(stat.changedNanos()) <= stopped) {
       return;
     }
     long created = NANOSECONDS.toMillis(stat.createdNanos());
@@ -81,16 +99,70 @@ final class RestoreDetector {
     if (newFile && stat.modifiedNanos() <= indexed.modifiedNanos()) {
       throw new StopException(
           Cause.REJOIN,
-          RawPaths.display(path) + " was restored from a backup while replication was stopped");
+          RawPaths.display(row.path())
+              + " was restored from a backup while replication was stopped");
     }
-    if (!suspected && hasUnknownData(path, stat, indexed, reader)) {
-      suspected = true;
-      log.warn(
-          "Directory {}: {} was replaced by an earlier file while replication was stopped. A backup"
-              + " may have been restored, so deletions and replacements are held for an hour.",
-          store.config.name(),
-          RawPaths.display(path));
+    if (!suspected && !hasOnlyNewAttributes(stat, row)) {
+      Content content = reader.read(row.path(), stat, indexed, false);
+      if (content != null && !content.hasSameData(indexed) && rowsOf(content).isEmpty()) {
+        suspect(row.path(), "was replaced by an earlier file");
+      }
     }
+  }
+
+  private void examineContents(Row row, EntryStat stat, ContentReader reader) throws IOException {
+    String path = row.path();
+    Content last = row.version().content();
+    boolean mayBeEvidence =
+        !suspected
+            && !hasOnlyNewAttributes(stat, row)
+            && store.locked(
+                () ->
+                    !store.index.isExempt(path)
+                        && (store.index.earlier.containsSize(path, stat.size())
+                            || (row.version().isTombstone()
+                                ? stat.size() == last.size()
+                                : stat.size() < last.size())));
+    Content content = mayBeEvidence ? reader.read(path, stat, last, false) : null;
+    // A renamed file existed when it was indexed under its old name, and a restored one did not.
+    if (content == null
+        || rowsOf(content).stream()
+            .anyMatch(source -> NANOSECONDS.toMillis(stat.createdNanos()) <= source.time())) {
+      return;
+    }
+    boolean heldBefore = store.locked(() -> store.index.earlier.contains(path, content));
+    switch (RestoreRules.judge(row.version(), content, heldBefore)) {
+      case EARLIER_CONTENTS -> suspect(path, "got earlier contents back");
+      case IF_PREFIX -> {
+        synchronized (shortened) {
+          shortened.add(new Shortened(path, last, content));
+        }
+        checkShortened(Store.BATCH);
+      }
+      case NONE -> {}
+    }
+  }
+
+  private void checkShortened(int atLeast) {
+    synchronized (shortened) {
+      if (shortened.size() >= atLeast) {
+        Shortened file = suspected ? null : prefixCheck.findCutOff(shortened);
+        if (file != null) {
+          suspect(file.path(), "may have been cut off");
+        }
+        shortened.clear();
+      }
+    }
+  }
+
+  private void suspect(String path, String evidence) {
+    suspected = true;
+    log.warn(
+        "Directory {}: {} {} while replication was stopped. A backup may have been restored, so"
+            + " all changes except new files are held for an operator.",
+        store.config.name(),
+        RawPaths.display(path),
+        evidence);
   }
 
   /** Returns a time before which the last run had published all writes to such a file. */
@@ -102,28 +174,27 @@ final class RestoreDetector {
     return Math.max(stoppedIdle, caughtUp - settleMs - EVENT_DELAY_MS);
   }
 
-  /** Returns false if only the attributes have changed, or if an indexed file was renamed here. */
-  private boolean hasUnknownData(String path, EntryStat stat, Content indexed, ContentReader reader)
-      throws IOException {
-    if (stat.size() == indexed.size() && stat.modifiedNanos() == indexed.modifiedNanos()) {
-      return false;
-    }
-    Content content = reader.read(path, stat, indexed, false);
-    return content != null
-        && !content.hasSameData(indexed)
-        && store.locked(
-            () ->
-                store.index.entries.pathsWithData(content, MAX_RENAME_SOURCES).stream()
-                    .map(store.index.entries::get)
-                    .noneMatch(
-                        each ->
-                            each != null
-                                && each.version().content().modifiedNanos()
-                                    == content.modifiedNanos()));
+  private static boolean hasOnlyNewAttributes(EntryStat stat, Row row) {
+    Content indexed = row.version().live();
+    return indexed != null
+        && stat.size() == indexed.size()
+        && stat.modifiedNanos() == indexed.modifiedNanos();
+  }
+
+  /** Returns some indexed files that may have been renamed to this content. */
+  private List<Row> rowsOf(Content content) {
+    return store.locked(
+        () ->
+            store.index.entries.pathsWithData(content, MAX_RENAME_SOURCES).stream()
+                .map(store.index.entries::get)
+                .filter(Objects::nonNull)
+                .filter(each -> each.version().content().modifiedNanos() == content.modifiedNanos())
+                .toList());
   }
 
   /** Call this after each full scan. */
   void finish() {
+    checkShortened(1);
     if (running && suspected) {
       store.runLocked(() -> store.index.set(Variable.RESTORED, System.currentTimeMillis()));
     }

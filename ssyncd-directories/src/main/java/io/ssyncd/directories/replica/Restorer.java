@@ -53,6 +53,7 @@ final class Restorer {
   private final Store store;
   private final Publisher publisher;
   private final KeptFiles keptFiles;
+  private final ConflictBackups backups;
   private final DirectoryNetwork network;
   private final LongAdder fetchedBytes;
 
@@ -67,11 +68,13 @@ final class Restorer {
       Store store,
       Publisher publisher,
       KeptFiles keptFiles,
+      ConflictBackups backups,
       DirectoryNetwork network,
       LongAdder fetchedBytes) {
     this.store = store;
     this.publisher = publisher;
     this.keptFiles = keptFiles;
+    this.backups = backups;
     this.network = network;
     this.fetchedBytes = fetchedBytes;
   }
@@ -171,7 +174,7 @@ final class Restorer {
   }
 
   private long discardLocally(int type, List<Long> ids) throws IOException {
-    return type == Protocol.DISMISS ? keptFiles.dismiss(ids) : keptFiles.deleteFromTrash(ids);
+    return type == Protocol.DISMISS ? backups.dismiss(ids) : keptFiles.deleteFromTrash(ids);
   }
 
   private long requestDiscard(int type, String member, List<Long> ids) throws IOException {

@@ -181,7 +181,9 @@ public final class SharedDirectory implements AutoCloseable {
       return new Replica(
           new Store(config, self, index, minFreeBytes, throttle, wakeUp),
           networks.get(),
-          fetchedBytes);
+          fetchedBytes,
+          indexFile.resolveSibling(config.name() + ".aside"),
+          indexMinFreeBytes);
     } catch (IOException | RuntimeException | LinkageError e) {
       index.close();
       throw e;

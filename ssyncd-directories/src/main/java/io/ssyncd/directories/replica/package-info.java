@@ -47,7 +47,7 @@
  * <p>The member then deletes its index, and takes a new writer ID, so that no counter is reused. It
  * then joins like a new member; see {@code Author}. A restored marker with the current generation
  * is recognized by the creation time of its file. {@code RestoreDetector} covers a restore that
- * leaves the marker in place.
+ * leaves the marker in place, and {@code ConflictBackups} one that deletes {@code .ssyncd}.
  */
 @NullMarked
 package io.ssyncd.directories.replica;

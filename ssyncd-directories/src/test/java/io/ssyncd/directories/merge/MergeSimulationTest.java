@@ -223,6 +223,15 @@ class MergeSimulationTest {
               }
             }),
         fault(
+            "only earlier contents reveal a restore",
+            Guarantee.HARMLESS_RESTORE,
+            new SimulatedRules() {
+              @Override
+              RestoreRules.Evidence judge(Version indexed, Content found, boolean heldBefore) {
+                return heldBefore ? super.judge(indexed, found, true) : RestoreRules.Evidence.NONE;
+              }
+            }),
+        fault(
             "a tombstone is swept before all members have it",
             Guarantee.CONVERGENCE,
             new SimulatedRules() {

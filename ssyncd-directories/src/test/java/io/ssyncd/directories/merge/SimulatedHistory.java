@@ -105,6 +105,9 @@ final class SimulatedHistory {
       }
     }
     joinCluster();
+    if (oneIn(4)) {
+      restoreCarelessly();
+    }
     if (!relayed && oneIn(10)) {
       useTemporaryFile();
     }
@@ -272,6 +275,36 @@ final class SimulatedHistory {
   private static boolean isBelowFile(Map<String, Content> tree, String path) {
     return tree.keySet().stream()
         .anyMatch(each -> path.startsWith(each + "/") && !tree.get(each).isDirectory());
+  }
+
+  /** A backup is copied over a stopped member's tree. It is outdated, or it is cut off. */
+  private void restoreCarelessly() {
+    SimulatedMember member = pick(writers);
+    List<String> files = member.tree.keySet().stream().filter(p -> member.tree.get(p).isFile()).toList();
+    if (files.isEmpty()) {
+      return;
+    }
+    NavigableMap<String, Content> backup = new TreeMap<>(member.tree);
+    String path = pick(files);
+    write(pick(writers), path, content(Type.FILE, Bytes.utf8("final" + clock), now(), 0644));
+    settle();
+    NavigableMap<String, Content> intact = new TreeMap<>(member.tree);
+    if (random.nextBoolean()) {
+      backup.put(path, content(Type.FILE, Bytes.utf8("fin"), 0, 0600));
+    }
+    oracle.event(member.name, "is restored carelessly", path);
+    backup.forEach(
+        (each, old) -> member.tree.put(each, content(old.type(), old.data(), now(), old.mode())));
+    if (member.noticesRestore()) {
+      // The operator reverts the held changes.
+      member.tree.putAll(intact);
+    }
+    member.scan();
+    exchange();
+    if (!members.stream().allMatch(each -> each.holds(path, intact.get(path)))) {
+      throw oracle.violation(Guarantee.HARMLESS_RESTORE, "the restore changed " + path);
+    }
+    settle();
   }
 
   private void useTemporaryFile() {

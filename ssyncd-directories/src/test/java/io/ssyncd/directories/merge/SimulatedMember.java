@@ -86,6 +86,9 @@ final class SimulatedMember {
   /** The paths that were last changed before the first copy ended. */
   private final Set<String> found = new HashSet<>();
 
+  /** Follows {@code EarlierTable}, without its limits. */
+  private final Map<String, Set<Bytes>> earlier = new HashMap<>();
+
   private long writer;
   private long joinId;
   private long sequence;
@@ -129,6 +132,7 @@ final class SimulatedMember {
     joining = true;
     index.clear();
     pasts.clear();
+    earlier.clear();
     born.clear();
     moved.clear();
     subscriptions.clear();
@@ -155,6 +159,22 @@ final class SimulatedMember {
     } else {
       found.remove(path);
     }
+  }
+
+  /** Follows {@code RestoreDetector}. The simulated data of a file is its text. */
+  boolean noticesRestore() {
+    return tree.keySet().stream()
+        .filter(index::containsKey)
+        .anyMatch(
+            path -> {
+              Bytes data = tree.get(path).data();
+              boolean heldBefore = earlier.getOrDefault(path, Set.of()).contains(data);
+              return switch (rules.judge(version(path), tree.get(path), heldBefore)) {
+                case NONE -> false;
+                case IF_PREFIX -> version(path).content().data().text().startsWith(data.text());
+                case EARLIER_CONTENTS -> true;
+              };
+            });
   }
 
   void scan() {
@@ -233,6 +253,7 @@ final class SimulatedMember {
       if (row.sequence <= limit && row.version.isTombstone() && row.version.allowsEarlySweep()) {
         oracle.swept(name, row.path);
         index.remove(row.path);
+        earlier.remove(row.path);
       }
     }
   }
@@ -476,7 +497,10 @@ final class SimulatedMember {
   }
 
   private void store(String path, Version stored, BitSet past) {
-    index.put(path, new Row(path, stored, ++sequence, past));
+    Row replaced = index.put(path, new Row(path, stored, ++sequence, past));
+    if (replaced != null && !replaced.version.content().hasSameData(stored.content())) {
+      earlier.computeIfAbsent(path, unused -> new HashSet<>()).add(replaced.version.content().data());
+    }
     pasts.put(path, past);
     oracle.stored(name, path, stored);
     // Follows PendingTable.pathChanged.

@@ -23,6 +23,10 @@ class SimulatedRules {
     return MergeRules.reasonToKeep(local, next);
   }
 
+  RestoreRules.Evidence judge(Version indexed, Content found, boolean heldBefore) {
+    return RestoreRules.judge(indexed, found, heldBefore);
+  }
+
   Version keepDirectory(Version directory, Version overruled, Dot dot) {
     return MergeRules.keepDirectory(directory, overruled, dot);
   }

@@ -33,6 +33,7 @@ final class SimulationOracle {
     NO_FALSE_CONFLICT,
     EDIT_WINS,
     HARMLESS_JOIN,
+    HARMLESS_RESTORE,
     JOIN_CONFLICTS_KEPT,
     SWEEP,
     SERIALIZATION

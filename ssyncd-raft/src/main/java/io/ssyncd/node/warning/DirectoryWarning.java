@@ -52,8 +52,9 @@ public enum DirectoryWarning implements WarningType {
       "A mass deletion waits for confirmation",
       "On that member, run ssyncdctl directories confirm NAME or restore NAME.",
       "A shared directory was emptied on this member, or more files than `max-delete` allows were"
-          + " deleted or replaced by older ones. For an hour after signs of a restored"
-          + " backup, every deletion and replacement is held. The other members keep their copies"
+          + " deleted or replaced by older ones, or more than ten were deleted while the daemon was"
+          + " stopped. For an hour after signs of a restored backup, all changes except new files"
+          + " are held. The other members keep their copies"
           + " of the files whose changes are held.",
       "On this member, `ssyncdctl directories confirm NAME` replicates the changes, and"
           + " `ssyncdctl directories restore NAME` undoes them. List paths that are cleared"

@@ -5,6 +5,7 @@ import static io.ssyncd.system.directories.SharedTrees.shell;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -32,6 +33,10 @@ final class RandomAbsences {
     RSYNC,
     INTERRUPTED_COPY,
     OLD_BACKUP,
+    /** Earlier files are copied over the tree, which keeps its marker. */
+    CP_IN_PLACE,
+    /** The same with an archive that ends in the middle of the video. */
+    CUT_OFF_IN_PLACE,
     ATTRIBUTES
   }
 
@@ -95,12 +100,43 @@ final class RandomAbsences {
     history.accept(member.name() + " is absent for " + kind);
     if (kind == Kind.ATTRIBUTES) {
       changeAttributes(member, users.get(other), directories);
+    } else if (kind == Kind.CP_IN_PLACE || kind == Kind.CUT_OFF_IN_PLACE) {
+      restoreInPlace(member, kind, users.get(other), directories.get(0));
     } else {
       member.kill();
       refill(member.name(), kind, trees.root(MEMBERS.get(other)));
       join(member, users.get(other), directories);
     }
     return member.name();
+  }
+
+  private void restoreInPlace(
+      TestClusterMember member, Kind kind, RandomUploader user, String directory)
+      throws IOException, InterruptedException {
+    Path root = trees.root(member.name());
+    run(root, "tar cf ../in-place.tar " + VIDEO + " " + directory);
+    user.reorganize(List.of(directory + "/d", directory + "/e"));
+    user.write(directory + "/a", 600, false);
+    trees.awaitEqualTrees();
+    member.kill();
+    detector.beginWrite(root.resolve(VIDEO));
+    // With -m, tar leaves the current time, as cp -r does.
+    run(
+        root,
+        kind == Kind.CP_IN_PLACE
+            ? "tar xmf ../in-place.tar"
+            : "! head -c %d ../in-place.tar | tar xm"
+                .formatted(random.nextInt(20_000, VIDEO_BYTES)));
+    member.start();
+    SharedTrees.await(
+        () -> {
+          JsonNode status = trees.directoryStatus(member.name());
+          assertThat(status.path("state").asText()).isEqualTo("held");
+          assertThat(status.path("unpublished").asLong()).isZero();
+        });
+    member.runCtl("directories", "restore", "uploads").assertSuccess();
+    trees.awaitEqualTrees();
+    detector.endWrite(root.resolve(VIDEO));
   }
 
   private void changeAttributes(
@@ -138,7 +174,8 @@ final class RandomAbsences {
               "! prlimit --core=0 --fsize=%d cp -a %s/inbox %s/ar* .; test -s %s"
                   .formatted(random.nextInt(10_000, VIDEO_BYTES), source, source, VIDEO);
           case OLD_BACKUP -> "tar xf ../backup.tar";
-          case ATTRIBUTES -> throw new IllegalArgumentException(kind + " copies nothing");
+          case CP_IN_PLACE, CUT_OFF_IN_PLACE, ATTRIBUTES ->
+ throw new IllegalArgumentException(kind + " replaces no tree");
         });
     detector.beginWrite(trees.root(member).resolve(VIDEO));
     shell(trees.disk(member), "rm -r tree; mv copy tree");

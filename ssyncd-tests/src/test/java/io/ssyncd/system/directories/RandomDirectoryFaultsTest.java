@@ -52,7 +52,7 @@ import org.slf4j.LoggerFactory;
 class RandomDirectoryFaultsTest {
   private static final Logger log = LoggerFactory.getLogger(RandomDirectoryFaultsTest.class);
   private static final long SEED = Long.getLong("ssyncd.seed", System.nanoTime());
-  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", 5);
+  private static final int ROUNDS = Integer.getInteger("ssyncd.rounds", Kind.values().length);
   private static final List<Kind> ABSENCES =
       Optional.ofNullable(System.getProperty("ssyncd.absences"))
           .map(names -> Stream.of(names.split(",")).map(Kind::valueOf).toList())

@@ -90,8 +90,9 @@ final class DirectoriesSection {
           "Sets the share of the files that a member may delete within an hour. Beyond this share"
               + " and 100 files, or if the directory is emptied, the member holds its deletions"
               + " until you run ssyncdctl directories confirm or restore. Files that were created"
-              + " and deleted within ten minutes do not count towards the share. The value 100 %"
-              + " disables both checks.");
+              + " and deleted within ten minutes do not count towards the share. A member also"
+              + " holds the deletion of more than ten files while its daemon was stopped. The value"
+              + " 100 % disables these checks.");
   private static final Setting<List<String>> MAX_DELETE_EXEMPT =
       SETTINGS.add(
           Setting.list("max-delete-exempt"),

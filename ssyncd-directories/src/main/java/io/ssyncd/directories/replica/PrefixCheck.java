@@ -1,0 +1,138 @@
+package io.ssyncd.directories.replica;
+
+import io.ssyncd.directories.DirectoryNetwork;
+import io.ssyncd.directories.disk.ContentReader;
+import io.ssyncd.directories.disk.Descriptor;
+import io.ssyncd.directories.disk.EntryStat;
+import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.index.KeptTable.Kept;
+import io.ssyncd.directories.merge.Content;
+import java.io.DataInputStream;
+import java.io.DataOutputStream;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicLong;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds out whether a file is the beginning of the one that it has replaced. Only the peers still
+ * have that file, so one of them hashes its first bytes. Thread-safe.
+ */
+final class PrefixCheck {
+  private static final Logger log = LoggerFactory.getLogger(PrefixCheck.class);
+
+  private static final long RETRY_MS = 250;
+  private static final long KEEP_ALIVE_MS = 5_000;
+
+  // The response is one of these bytes.
+  private static final int NO_SUCH_FILE = 0;
+  private static final int DIFFERS = 1;
+  private static final int IS_PREFIX = 2;
+
+  private final Store store;
+  private final DirectoryNetwork network;
+
+  record Shortened(String path, Content before, Content after) {}
+
+  PrefixCheck(Store store, DirectoryNetwork network) {
+    this.store = store;
+    this.network = network;
+  }
+
+  /**
+   * Returns a file that was cut off, or null. Blocks until a peer responds, before which no change
+   * could be replicated anyway. A peer of release 1.3.0 cannot compare files, so a file counts as
+   * cut off unless another peer can.
+   */
+  @Nullable Shortened findCutOff(List<Shortened> files) {
+    List<String> responding = new ArrayList<>(network.peers());
+    for (Shortened file : files) {
+      boolean cutOff = isCutOff(file, responding);
+      while (responding.isEmpty() && !network.peers().isEmpty()) {
+        Signal.pause(RETRY_MS);
+        store.requireRunning();
+        responding.addAll(network.peers());
+        cutOff = isCutOff(file, responding);
+      }
+      if (cutOff) {
+        return file;
+      }
+    }
+    return null;
+  }
+
+  /** Removes the peers that fail from the list. */
+  private boolean isCutOff(Shortened file, List<String> peers) {
+    boolean doubtful = false;
+    for (String peer : List.copyOf(peers)) {
+      try {
+        byte[] request =
+            Protocol.request(
+                Protocol.COMPARE_PREFIX,
+                out -> {
+                  file.before.writeTo(out);
+                  file.after.writeTo(out);
+                });
+        int response =
+            network.request(peer, request, Protocol.TIMEOUT, DataInputStream::readUnsignedByte);
+        if (response != NO_SUCH_FILE) {
+          return response == IS_PREFIX;
+        }
+      } catch (IOException e) {
+        log.debug("Directory {}: {} cannot compare a file.", store.config.name(), peer, e);
+        if (Protocol.isUnsupported(e)) {
+          doubtful = true;
+        } else {
+          peers.remove(peer);
+        }
+      }
+    }
+    return doubtful;
+  }
+
+  void serve(DataInputStream in, DataOutputStream out) throws IOException {
+    Content whole = Content.readFrom(in);
+    Content part = Content.readFrom(in);
+    AtomicLong lastKeepAlive = new AtomicLong(Store.now());
+    try (Tree tree = store.openTree();
+        Descriptor file = open(tree, whole)) {
+      if (file == null) {
+        out.writeByte(NO_SUCH_FILE);
+        return;
+      }
+      ContentReader reader =
+          new ContentReader(
+              tree,
+              () -> {
+                store.throttleOrStop();
+                if (Store.now() - lastKeepAlive.get() > KEEP_ALIVE_MS) {
+                  out.flush();
+                  lastKeepAlive.set(Store.now());
+                }
+              });
+      out.writeByte(part.data().equals(reader.hash(file, part.size())) ? IS_PREFIX : DIFFERS);
+    }
+  }
+
+  /** Opens a current or kept file with the given data. */
+  private @Nullable Descriptor open(Tree tree, Content content) throws IOException {
+    Row row =
+        store.locked(() -> Optional.ofNullable(store.index.entries.withData(content))).orElse(null);
+    EntryStat stat = row == null ? null : tree.stat(row.path());
+    if (row != null
+        && stat != null
+        && stat.isFile()
+        && (stat.fingerprint() == row.fingerprint() || row.fingerprint() == EntryStat.UNKNOWN)) {
+      return tree.open(row.path());
+    }
+    List<Kept> kept = store.locked(() -> store.index.kept.withData(content, 1));
+    return kept.isEmpty()
+        ? null
+        : KeptFiles.directory(tree, kept.get(0)).open(KeptFiles.name(kept.get(0).id()));
+  }
+}
