@@ -56,6 +56,12 @@ public interface Directories extends AutoCloseable {
   Result confirm(String name) throws IOException;
 
   /**
+   * Makes one member's copy win where the members' files differed when they joined. Returns when
+   * the reachable members know the choice, with the number of paths that have waited for it.
+   */
+  Result choose(String name, String member) throws IOException;
+
+  /**
    * Compares the trees on the disks of all members, independently of their indexes. Entries that
    * differ are compared again for a short time, so that changes in transit do not count.
    *

@@ -28,6 +28,7 @@ import picocli.CommandLine.Parameters;
       DirectoriesCommand.Trash.class,
       DirectoriesCommand.Restore.class,
       DirectoriesCommand.Confirm.class,
+      DirectoriesCommand.Choose.class,
       DirectoriesCommand.Verify.class
     },
     description = "Inspects and manages shared directories.")
@@ -261,6 +262,37 @@ public final class DirectoriesCommand extends BaseCommand {
           "publishing",
           Result.class,
           result -> DirectoryText.formatResult(result, "held change", "published"));
+    }
+  }
+
+  @Command(
+      name = "choose",
+      description = {
+        "Names the member whose copy is right after a setup or a restore.",
+        "Its files replace those that differed when a member joined. The other members keep theirs"
+            + " as conflicts. Files that only one member had are replicated in any case."
+      },
+      footer = {
+        "",
+        "Examples:",
+        "  ssyncdctl directories choose uploads lb1",
+        "",
+        "Exit codes: 0 success; 65 refused; 75 incomplete, retry later."
+      })
+  static final class Choose extends BaseCommand {
+    @Parameters(index = "0", paramLabel = "NAME", description = "The shared directory's name.")
+    private String name = "";
+
+    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member with the right files.")
+    private String member = "";
+
+    @Override
+    protected int run(CliContext context) throws ControlException {
+      return context.sendAndPrint(
+          request("choose", name).put("member", member),
+          "choosing",
+          Result.class,
+          result -> DirectoryText.formatResult(result, "differing path", "will follow " + member));
     }
   }
 

@@ -61,6 +61,8 @@ final class DirectoryHandlers {
         handler(this::refill, complete),
         "directories-confirm",
         handler(this::confirm, complete),
+        "directories-choose",
+        handler(this::choose, complete),
         "directories-verify",
         handler(this::verify, DirectoryHandlers::exitCodeOfVerify));
   }
@@ -165,6 +167,10 @@ final class DirectoryHandlers {
 
   private Result confirm(String name, ObjectNode unused) throws IOException {
     return Result.of(name, directories.confirm(name));
+  }
+
+  private Result choose(String name, ObjectNode request) throws IOException {
+    return Result.of(name, directories.choose(name, request.path("member").asText("")));
   }
 
   private Comparison verify(String name, ObjectNode request) throws IOException {

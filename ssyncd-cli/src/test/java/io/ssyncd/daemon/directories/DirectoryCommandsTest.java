@@ -164,6 +164,7 @@ class DirectoryCommandsTest {
     send("restore", "{'path': '.', 'sinceSeconds': 7200}");
     send("restore", "{'path': 'a', 'id': 'b:1'}");
     send("refill", "{}");
+    send("choose", "{'member': 'b'}");
     send("verify", "{'quick': true}");
     assertThat(calls)
         .containsExactly(
@@ -174,6 +175,7 @@ class DirectoryCommandsTest {
             "restore up   2 h",
             "restore up a b:1 always",
             "refill up",
+            "choose up b",
             "verify up false");
   }
 
@@ -292,6 +294,11 @@ class DirectoryCommandsTest {
     @Override
     public Result refill(String name) throws IOException {
       return record("refill", name);
+    }
+
+    @Override
+    public Result choose(String name, String member) throws IOException {
+      return record("choose", name, member);
     }
 
     @Override

@@ -240,6 +240,11 @@ public final class DirectoryClusterService implements ClusterService, Directorie
   }
 
   @Override
+  public Result choose(String name, String member) throws IOException {
+    return require(name).choose(member);
+  }
+
+  @Override
   public Comparison verify(String name, boolean readContents) throws IOException {
     return require(name).verify(readContents);
   }

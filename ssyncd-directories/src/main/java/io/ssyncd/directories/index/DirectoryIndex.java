@@ -124,6 +124,8 @@ public final class DirectoryIndex implements AutoCloseable {
      * held, and the restore cannot be running any more.
      */
     RESTORED,
+    /** The member whose copy an operator has chosen; see {@code CopyChoice}. */
+    CHOSEN,
     /** The highest sequence number of an expired tombstone. */
     EXPIRED,
     /** A hash of the settings that decide which entries are replicated, and in which direction. */
@@ -229,8 +231,9 @@ public final class DirectoryIndex implements AutoCloseable {
     boolean joining =
         isJoining()
             || (row != null
-                && row.version().seen().hasOnlyWriter(joinId)
-                && pending.contains(row.path()));
+                && (row.version().seen().hasOnlyWriter(joinId)
+                    ? pending.contains(row.path())
+                    : pending.isUndecided(row.path())));
     return new Author(get(Variable.WRITER), joinId, joining);
   }
 

@@ -14,6 +14,11 @@ import org.jspecify.annotations.Nullable;
  * the monotonic clock, and are reset at each start.
  */
 public final class PendingTable {
+  /** The error of an offer that waits for an operator's choice. The text is stored. */
+  public static final String UNDECIDED =
+      "it differed when a member joined, so each member keeps its copy. Name the member with the"
+          + " right files: ssyncdctl directories choose NAME MEMBER";
+
   /** An error is reported from this attempt on, because a race with a local write can cause one. */
   private static final int ATTEMPTS_BEFORE_REPORT = 2;
 
@@ -60,6 +65,20 @@ public final class PendingTable {
     return db.number("SELECT 1 FROM pending WHERE path = ? LIMIT 1", path) != 0;
   }
 
+  public boolean isUndecided(String path) {
+    return mayHaveRows
+        && db.number("SELECT 1 FROM pending WHERE path = ? AND error = ? LIMIT 1", path, UNDECIDED)
+            != 0;
+  }
+
+  public long countUndecided() {
+    return db.number("SELECT count(DISTINCT path) FROM pending WHERE error = ?", UNDECIDED);
+  }
+
+  public void retryFailed() {
+    db.update("UPDATE pending SET due = 0 WHERE error IS NOT NULL");
+  }
+
   public boolean hasRefusedAcl(String directory) {
     return mayHaveRows
         && select("WHERE path = ? AND error IS NOT NULL", directory).stream()
@@ -67,12 +86,13 @@ public final class PendingTable {
             .anyMatch(each -> each.isLiveDirectory() && !each.content().acl().isEmpty());
   }
 
-  /** Returns whether an offer below a directory may still succeed soon. */
+  /** Returns whether an offer below a directory may still succeed soon, or awaits a choice. */
   public boolean hasRecentOfferBelow(String directory) {
     return db.number(
-            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND attempts < 5 LIMIT 1",
+            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND (attempts < 5 OR error = ?) LIMIT 1",
             directory + "/",
-            directory + "0")
+            directory + "0",
+            UNDECIDED)
         != 0;
   }
 

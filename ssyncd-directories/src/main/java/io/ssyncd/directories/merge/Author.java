@@ -11,6 +11,7 @@ import org.jspecify.annotations.Nullable;
  * read the other members' indexes, gets its join ID. That ID is negative, and is lower for a
  * younger index. {@link MergeRules} prefers the higher ID, so a joining member adds only paths that
  * no earlier member knows. It therefore need not wait for a peer, or know whether it is the first.
+ * The rank alone replaces no file; see {@link MergeRules#needsChoice}.
  *
  * @param writer the random positive ID of the index
  * @param joinId 0 if the index has none, because it was converted from an earlier format

@@ -71,11 +71,15 @@ public record Content(
   /** Returns whether an entry with this content also has the other one. */
   public boolean isEquivalentTo(Content other) {
     return hasSameData(other)
-        && mode == other.mode
+        && hasSameAccess(other)
+        && (!isFile() || modifiedNanos == other.modifiedNanos);
+  }
+
+  public boolean hasSameAccess(Content other) {
+    return mode == other.mode
         && owner.equals(other.owner)
         && group.equals(other.group)
-        && acl.equals(other.acl)
-        && (!isFile() || modifiedNanos == other.modifiedNanos);
+        && acl.equals(other.acl);
   }
 
   /** Returns 64 bits that equal data has in common, for looking it up. */

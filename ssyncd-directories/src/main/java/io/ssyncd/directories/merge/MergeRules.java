@@ -138,6 +138,41 @@ public final class MergeRules {
   }
 
   /**
+   * Returns whether only an operator can let {@code next} replace the local entry. That entry was
+   * found when its member joined, and nothing but the rank of that member speaks against it.
+   *
+   * <p>A deletion of the same data proves that it is later. A directory is always restricted,
+   * because new entries arrive in it meanwhile. Between a directory and a file, the rank decides.
+   */
+  public static boolean needsChoice(@Nullable Version local, Version next) {
+    if (local == null || local.isTombstone() || !local.isFromJoin()) {
+      return false;
+    }
+    Content own = local.content();
+    Content other = next.content();
+    if (own.isDirectory() != other.isDirectory()) {
+      return false;
+    }
+    if (!own.hasSameData(other)) {
+      return reasonToKeep(local, next) == Reason.CONFLICT;
+    }
+    return !next.isTombstone()
+        && !next.isKeptDirectory()
+        && !next.edits().containsAll(local.edits())
+        && !own.hasSameAccess(other)
+        && !(own.isDirectory() && (own.mode() & ~other.mode()) != 0);
+  }
+
+  /**
+   * Returns the version with which the copy that an operator has chosen wins. No user has replaced
+   * the other files, so their members keep them as the losers of a conflict.
+   */
+  public static Version overrule(Version chosen, Version merged, Dot dot) {
+    return new Version(
+        Origin.WRITTEN, chosen.content(), dot, chosen.history().with(dot), merged.seen().with(dot));
+  }
+
+  /**
    * Returns a version that makes a path a directory, because an entry inside it must survive. This
    * applies when a directory that should be deleted or replaced is not empty, and when a new entry
    * arrives whose parent was deleted or replaced here.

@@ -17,6 +17,7 @@ import io.ssyncd.directories.index.HeldTable.Held;
 import io.ssyncd.directories.index.IntentTable.Action;
 import io.ssyncd.directories.index.IntentTable.Intent;
 import io.ssyncd.directories.index.KeptTable.Kept;
+import io.ssyncd.directories.index.PendingTable;
 import io.ssyncd.directories.index.PendingTable.Offer;
 import io.ssyncd.directories.merge.Content;
 import io.ssyncd.directories.merge.MergeRules;
@@ -117,6 +118,22 @@ final class Installer {
     if (row != null && !item.restored && losesToLocalDeletion(row, next)) {
       index.entries.put(item.path(), row, next, EntryStat.UNKNOWN);
       index.pending.pathChanged(item.path(), next);
+      return Outcome.DONE;
+    }
+    if (row != null
+        && !item.restored
+        && !store.receiveOnly
+        && MergeRules.needsChoice(local, next)
+        && !CopyChoice.yieldsTo(index, item.offer.peer())) {
+      if (!CopyChoice.isChosen(index, store.self)) {
+        item.error = PendingTable.UNDECIDED;
+        return Outcome.RETRY;
+      }
+      store.put(
+          item.path(),
+          row,
+          MergeRules.overrule(row.version(), next, index.nextDot()),
+          row.fingerprint());
       return Outcome.DONE;
     }
     store.requireRoomFor(row);
@@ -363,6 +380,7 @@ final class Installer {
     Incoming item = step.item;
     try {
       boolean blocked = !step.intent.version().isLiveDirectory() && hasLiveChildren(step.row);
+      item.obstacle = blocked ? "it still has entries on this member" : item.obstacle;
       item.outcome = blocked ? Outcome.NOT_EMPTY : runner.run(step.intent, step.row);
     } catch (IOException e) {
       item.fail(e);

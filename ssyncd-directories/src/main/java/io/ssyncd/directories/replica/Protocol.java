@@ -31,6 +31,9 @@ final class Protocol {
   /** See {@link PrefixCheck}. Release 1.3.0 does not support it. */
   static final int COMPARE_PREFIX = 10;
 
+  /** See {@link CopyChoice}. Release 1.3.0 does not support it. */
+  static final int CHOOSE = 11;
+
   /** The error for an unknown type, which follows this text. All releases use the same words. */
   static final String UNSUPPORTED = "this release does not support directory requests of type ";
 

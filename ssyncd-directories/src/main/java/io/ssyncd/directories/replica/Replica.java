@@ -54,6 +54,7 @@ final class Replica implements AutoCloseable {
   final HeldChanges heldChanges;
   final Restorer restorer;
   final Verifier verifier;
+  final CopyChoice choice;
   final StatusReporter reporter;
   private final DirectoryNetwork network;
   private final Watcher watcher = new Watcher();
@@ -81,6 +82,7 @@ final class Replica implements AutoCloseable {
     this.receiver = new Receiver(store, publisher, keptFiles, network, fetchedBytes);
 
     this.restorer = new Restorer(store, publisher, keptFiles, backups, network, fetchedBytes);
+    this.choice = new CopyChoice(store, network);
     this.verifier = new Verifier(store, network);
     this.reporter = new StatusReporter(store, publisher, watcher, peers.values(), fetchedBytes);
     this.feed = new Feed(store, publisher, reporter);
@@ -384,6 +386,7 @@ final class Replica implements AutoCloseable {
       case Protocol.DISMISS, Protocol.DELETE_KEPT -> restorer.serveDiscard(type, in, out);
       case Protocol.DIGEST_TREE, Protocol.DESCRIBE_GROUPS, Protocol.DESCRIBE_PATHS ->
           verifier.serve(type, in, out);
+      case Protocol.CHOOSE -> choice.serve(in, out);
       case Protocol.COMPARE_PREFIX -> prefixCheck.serve(in, out);
       default -> throw new IOException(Protocol.UNSUPPORTED + type);
     }

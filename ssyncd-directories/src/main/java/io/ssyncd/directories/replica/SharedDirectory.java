@@ -74,6 +74,7 @@ public final class SharedDirectory implements AutoCloseable {
 
   // Only the supervisor's thread uses these fields.
   private boolean restoredWhileRunning;
+  private boolean refilling;
   private long nextJoinId;
 
   private record Stopped(State state, String reason) {}
@@ -130,12 +131,14 @@ public final class SharedDirectory implements AutoCloseable {
     Files.createDirectories(indexDirectory);
     if (refillRequested) {
       refillRequested = false;
+      refilling = true;
       DirectoryIndex.delete(indexFile);
     }
     requireIndexSpace(indexDirectory);
     try (Replica running = open()) {
       try {
         restoredWhileRunning = false;
+        refilling = false;
         running.start();
         while (!closed) {
           requireIndexSpace(indexDirectory);
@@ -173,6 +176,7 @@ public final class SharedDirectory implements AutoCloseable {
       }
       if (index.get(Variable.WRITER) == 0) {
         index.set(Variable.JOIN_ID, nextJoinId);
+        index.set(Variable.CHOSEN, refilling ? CopyChoice.ANY_PEER : 0);
       }
       requireWritable();
       // Fetching stops before the log would warn of low space.
@@ -256,8 +260,8 @@ public final class SharedDirectory implements AutoCloseable {
     }
     rejoins.add(Store.now());
     log.warn(
-        "Directory {} rejoins with a new index, because {}. It deletes nothing on other members,"
-            + " and keeps its own differing files in .ssyncd.",
+        "Directory {} rejoins with a new index, because {}. It changes nothing on other members."
+            + " If its files differ, run ssyncdctl directories choose.",
         config.name(),
         reason);
     try {
@@ -369,6 +373,10 @@ public final class SharedDirectory implements AutoCloseable {
 
   public Result confirm() throws IOException {
     return change(running -> running.heldChanges.confirm());
+  }
+
+  public Result choose(String member) throws IOException {
+    return change(running -> running.choice.choose(member));
   }
 
   public Comparison verify(boolean readContents) throws IOException {

@@ -112,6 +112,9 @@ final class StatusReporter {
             }
             index.set(Variable.FIRST_COPY, 0);
           }
+          if (readAll && index.get(Variable.FIRST_COPY) == 0) {
+            CopyChoice.endOwnClaim(store);
+          }
           totals =
               new Totals(
                   index.get(Variable.FILES),

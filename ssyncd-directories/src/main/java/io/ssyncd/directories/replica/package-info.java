@@ -34,6 +34,9 @@
  * <p>Members tell each other the age of their unpublished changes, because a receiver cannot see a
  * backlog that is not yet in an index. After a start, the downtime counts until the scan ends.
  *
+ * <p>A joining member's differing file keeps its row, and the peers' versions stay pending until an
+ * operator chooses a copy; see {@code CopyChoice}.
+ *
  * <p>A joining member's unknown path brings back its deleted directory, because it may be an upload
  * that was never sent. It never displaces a file.
  *

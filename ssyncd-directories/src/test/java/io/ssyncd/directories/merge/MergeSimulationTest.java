@@ -232,6 +232,15 @@ class MergeSimulationTest {
               }
             }),
         fault(
+            "the member that starts first replaces the others' files",
+            Guarantee.OPERATOR_DECIDES,
+            new SimulatedRules() {
+              @Override
+              boolean needsChoice(Version local, Version next) {
+                return false;
+              }
+            }),
+        fault(
             "a tombstone is swept before all members have it",
             Guarantee.CONVERGENCE,
             new SimulatedRules() {

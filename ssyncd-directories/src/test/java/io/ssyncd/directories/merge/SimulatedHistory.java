@@ -18,6 +18,7 @@ import java.util.SplittableRandom;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** One random history of edits, faults and exchanges. The seed determines all of it. */
@@ -97,6 +98,8 @@ final class SimulatedHistory {
     } else {
       if (oneIn(3)) {
         setUp();
+      } else if (oneIn(3)) {
+        setUpInAnyOrder();
       }
       if (oneIn(3)) {
         takeTurns();
@@ -113,10 +116,10 @@ final class SimulatedHistory {
     }
   }
 
-  /** The member that starts first is authoritative, even if it is the last to scan or connect. */
+  /** The chosen member starts first, but may be the last to scan or connect. */
   private void setUp() {
     SimulatedMember first = writers.get(0);
-    oracle.event(first.name, "is authoritative", "");
+    oracle.event(first.name, "starts first", "");
     for (SimulatedMember member : writers) {
       if (!member.equals(first)) {
         fill(member);
@@ -128,6 +131,56 @@ final class SimulatedHistory {
     }
     checkJoin(
         first, new TreeMap<>(first.tree), Set.copyOf(first.tree.keySet()), /* lagging= */ true);
+  }
+
+  /** The members start with differing trees. No file changes until the operator chooses one. */
+  private void setUpInAnyOrder() {
+    List<SimulatedMember> waiting = new ArrayList<>(writers);
+    Map<SimulatedMember, Map<String, Content>> before = new LinkedHashMap<>();
+    while (!waiting.isEmpty()) {
+      SimulatedMember member = waiting.remove(random.nextInt(waiting.size()));
+      fill(member);
+      for (int step = random.nextInt(5); step > 0; step--) {
+        edit(member);
+      }
+      createIndex(member);
+      before.put(member, new TreeMap<>(member.tree));
+    }
+    // Between a file and a directory, the start order does decide.
+    Predicate<String> alwaysDirectory =
+        path ->
+            before.values().stream()
+                .allMatch(tree -> !tree.containsKey(path) || tree.get(path).isDirectory());
+    List<String> files =
+        paths.stream()
+            .filter(path -> RawPaths.withAncestors(RawPaths.parent(path)).allMatch(alwaysDirectory))
+            .filter(
+                path ->
+                    before.values().stream()
+                        .noneMatch(tree -> tree.containsKey(path) && tree.get(path).isDirectory()))
+            .toList();
+    communicate(60);
+    partition = 0;
+    members.forEach(SimulatedMember::scan);
+    exchange();
+    exchange();
+    before.forEach((member, tree) -> checkHolds(member, tree, files));
+
+    SimulatedMember chosen = pick(writers);
+    settle(chosen);
+    // A member that only a relay reaches has to accept every peer's files.
+    if (!relayed) {
+      members.forEach(member -> checkHolds(member, before.get(chosen), files));
+    }
+  }
+
+  private void checkHolds(SimulatedMember member, Map<String, Content> tree, List<String> files) {
+    for (String path : files) {
+      if (tree.containsKey(path) && !member.holds(path, tree.get(path))) {
+        throw oracle.violation(
+            Guarantee.OPERATOR_DECIDES, member.name + " has the wrong copy of " + path);
+      }
+    }
   }
 
   /** One member edits at a time, while others may change attributes. That is no conflict. */
@@ -228,7 +281,7 @@ final class SimulatedHistory {
   private void checkJoin(
       SimulatedMember author, Map<String, Content> expected, Set<String> known, boolean lagging) {
     communicate(40);
-    settle();
+    settle(author);
     Predicate<String> unknown =
         path -> !known.contains(path) || (!expected.containsKey(path) && oracle.wasSwept(path));
     for (String path : new TreeSet<>(known)) {
@@ -515,8 +568,16 @@ final class SimulatedHistory {
     }
   }
 
-  /** Heals the partition, exchanges rows until nothing changes, and checks the outcome. */
   private void settle() {
+    settle(pick(writers));
+  }
+
+  /**
+   * Heals the partition, exchanges rows until nothing changes, and checks the outcome.
+   *
+   * @param chosen the member that the operator names if the exchange waits for a choice
+   */
+  private void settle(SimulatedMember chosen) {
     oracle.event("the cluster", "settles", "");
     partition = 0;
     members.forEach(SimulatedMember::scan);
@@ -524,6 +585,9 @@ final class SimulatedHistory {
       long before = members.stream().mapToLong(SimulatedMember::sequence).sum();
       exchange();
       boolean changed = before != members.stream().mapToLong(SimulatedMember::sequence).sum();
+      if (!changed && members.stream().anyMatch(SimulatedMember::awaitsChoice)) {
+        choose(chosen);
+      }
       quiet = changed || members.stream().anyMatch(SimulatedMember::isBusy) ? 0 : quiet + 1;
       // Pages that were in flight, the rows and their acknowledgements each take a pass.
       if (quiet >= 2 && pass >= 2) {
@@ -532,6 +596,17 @@ final class SimulatedHistory {
       }
     }
     throw oracle.violation(Guarantee.TERMINATION, "the exchange does not end");
+  }
+
+  /** The command cannot pass a relay, so the members are then refilled instead. */
+  private void choose(SimulatedMember chosen) {
+    oracle.event("the operator", "chooses", chosen.name);
+    for (SimulatedMember member : members) {
+      member.choose(
+          relayed
+              ? members.stream().filter(each -> !each.equals(member)).collect(Collectors.toSet())
+              : Set.of(chosen));
+    }
   }
 
   private boolean reaches(SimulatedMember member, SimulatedMember peer) {

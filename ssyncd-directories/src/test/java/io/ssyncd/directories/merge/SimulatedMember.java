@@ -44,6 +44,10 @@ final class SimulatedMember {
   /** How far this member has read one peer's feed. */
   private static final class Subscription {
     final Map<String, Offer> pending = new LinkedHashMap<>();
+
+    /** The paths whose last merge needed a choice. */
+    final Set<String> undecided = new HashSet<>();
+
     Page inFlight;
 
     /** The last page since this member started, or null. */
@@ -89,6 +93,9 @@ final class SimulatedMember {
   /** Follows {@code EarlierTable}, without its limits. */
   private final Map<String, Set<Bytes>> earlier = new HashMap<>();
 
+  /** Follows {@code CopyChoice}: the members whose offers need no choice. */
+  private Set<SimulatedMember> chosen = Set.of();
+
   private long writer;
   private long joinId;
   private long sequence;
@@ -124,6 +131,19 @@ final class SimulatedMember {
     return joining || offers().findAny().isPresent();
   }
 
+  boolean awaitsChoice() {
+    return offers().anyMatch(offer -> isUndecided(offer.row.path));
+  }
+
+  private boolean isUndecided(String path) {
+    return subscriptions.values().stream()
+        .anyMatch(each -> each.pending.containsKey(path) && each.undecided.contains(path));
+  }
+
+  void choose(Set<SimulatedMember> members) {
+    chosen = members;
+  }
+
   void createIndex(long newWriter, long newJoinId) {
     writer = newWriter;
     joinId = newJoinId;
@@ -132,6 +152,7 @@ final class SimulatedMember {
     joining = true;
     index.clear();
     pasts.clear();
+    chosen = Set.of();
     earlier.clear();
     born.clear();
     moved.clear();
@@ -212,7 +233,9 @@ final class SimulatedMember {
     Content before = live(path);
     boolean wasFound = previous == null && found.contains(path);
     boolean inJoin =
-        joining || (previous != null && previous.seen().hasOnlyWriter(joinId) && isPending(path));
+        joining
+            || (previous != null
+                && (previous.seen().hasOnlyWriter(joinId) ? isPending(path) : isUndecided(path)));
     Author author = new Author(writer, joinId, inJoin);
     long createdMs = wasFound ? 0 : born.getOrDefault(path, 0L);
     Version next =
@@ -241,6 +264,9 @@ final class SimulatedMember {
         && peers().filter(reachable).allMatch(peer -> subscription(peer).isCaughtUp())) {
       oracle.event(name, "ends its first copy", "");
       joining = false;
+    }
+    if (!joining && chosen.contains(this) && !awaitsChoice()) {
+      chosen = Set.of();
     }
     long installed = Long.MAX_VALUE;
     for (SimulatedMember peer : cluster) {
@@ -356,6 +382,7 @@ final class SimulatedMember {
   private boolean merge(SimulatedMember peer, Offer offer, boolean fetch) {
     String path = offer.row.path;
     publish(path);
+    subscription(peer).undecided.remove(path);
     Version local = version(path);
     Version merged = rules.merge(local, offer.row.version);
     Content next = merged.live();
@@ -366,6 +393,18 @@ final class SimulatedMember {
     }
     if (local != null && merged.dot().equals(local.dot())) {
       store(path, merged, past);
+      return true;
+    }
+    if (!receiveOnly && rules.needsChoice(local, merged) && !chosen.contains(peer)) {
+      if (!chosen.contains(this)) {
+        subscription(peer).undecided.add(path);
+        return false;
+      }
+      oracle.event(name, "overrules", path);
+      store(
+          path,
+          MergeRules.overrule(local, merged, newDot()),
+          oracle.published(path, Action.OTHER, null, local.content(), past));
       return true;
     }
     if (next != null && merged.yieldsToFile() && isBelowFile(path)) {
@@ -420,7 +459,7 @@ final class SimulatedMember {
     return !indexed
         || mayLackTombstones()
         || !isOverdue(peer, offer)
-        || offers().anyMatch(each -> each.attempts < 5 && each.row.path.startsWith(prefix));
+        || offers().anyMatch(each -> each.row.path.startsWith(prefix) && (each.attempts < 5 || isUndecided(each.row.path)));
   }
 
   /** Follows {@code Incoming.mayKeepDirectory}. */

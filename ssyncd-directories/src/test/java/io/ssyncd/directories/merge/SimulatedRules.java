@@ -27,6 +27,10 @@ class SimulatedRules {
     return RestoreRules.judge(indexed, found, heldBefore);
   }
 
+  boolean needsChoice(Version local, Version next) {
+    return MergeRules.needsChoice(local, next);
+  }
+
   Version keepDirectory(Version directory, Version overruled, Dot dot) {
     return MergeRules.keepDirectory(directory, overruled, dot);
   }

@@ -34,6 +34,7 @@ final class SimulationOracle {
     EDIT_WINS,
     HARMLESS_JOIN,
     HARMLESS_RESTORE,
+    OPERATOR_DECIDES,
     JOIN_CONFLICTS_KEPT,
     SWEEP,
     SERIALIZATION

@@ -1,6 +1,10 @@
 package io.ssyncd.directories.replica;
 
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.KeptFile;
+import io.ssyncd.directories.index.PendingTable;
 import io.ssyncd.directories.replica.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -36,6 +40,20 @@ abstract class ClusterFixture {
     for (int i = 0; i < count; i++) {
       member.write(directory + "/" + i, directory + i);
     }
+  }
+
+  /** Waits until a member reports that its copy differs, and that all members are reachable. */
+  void awaitUndecided(Member member) {
+    LocalCluster.until(
+        () ->
+            member.status().failures().stream()
+                    .anyMatch(each -> each.reason().equals(PendingTable.UNDECIDED))
+                && cluster.members.stream().allMatch(each -> each.status().state() == State.CURRENT));
+  }
+
+  void choose(Member chosen) throws IOException {
+    assertThat(b.directory.choose(chosen.name).problems()).isEmpty();
+    cluster.awaitEqual();
   }
 
   /** Returns the contents of the kept files on all members. */

@@ -2,17 +2,22 @@ package io.ssyncd.directories.replica;
 
 import static io.ssyncd.directories.replica.LocalCluster.until;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.directories.Directories.RefusedException;
 import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.merge.Author;
+import io.ssyncd.directories.replica.LocalCluster.Member;
 import java.nio.file.Files;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 @Tag("directories")
@@ -36,35 +41,83 @@ class JoinTest extends ClusterFixture {
     c.stop();
     c.shell(restore + "; printf int > video; rm missing; echo x > unknown");
     c.start();
-    cluster.awaitEqual();
+    awaitUndecided(c);
+    choose(a);
 
     assertThat(a.tree()).containsAllEntriesOf(before).containsKey("unknown");
     assertThat(kept(true)).containsExactly("int");
   }
 
-  @Test
-  void theMemberThatStartsFirstIsAuthoritative() throws Exception {
-    b.shell("echo b > same; echo b > file; echo b > deleted; touch -d 2001-01-01 *");
-    a.shell("echo a > same; echo a > deleted; mkdir -p file/sub; echo inner > file/sub/x");
-    Map<String, String> before = b.tree();
-    b.isolated = true;
-    b.start();
-    until(() -> b.status().files() == 3);
-    a.start();
-    until(() -> a.status().files() == 3);
-    a.shell("rm deleted; echo edited > same");
-    until(() -> a.status().files() == 2);
+  /** Member c has today's files, and the others have last night's copy. */
+  @ParameterizedTest
+  @CsvSource({"0, 1, 2", "2, 0, 1"})
+  void theStartOrderDecidesNothing(int first, int second, int third) throws Exception {
+    for (Member member : cluster.members) {
+      member.write("d/upload", member.equals(c) ? "today" : "last night");
+      member.write("private", "equal", 1000);
+    }
+    c.shell("chmod 600 private");
+    List<Map<String, String>> before = List.of(a.tree(), b.tree(), c.tree());
+    for (int next : List.of(first, second, third)) {
+      Member member = cluster.members.get(next);
+      member.start();
+      until(() -> member.status().files() == 2);
+    }
+    awaitUndecided(cluster.members.get(third));
+    a.write("d/new", "flows");
+    until(() -> b.has("d/new") && c.has("d/new"));
 
-    b.isolated = false;
-    c.start();
-    cluster.awaitEqual();
+    assertThat(cluster.members).map(each -> each.read("d/upload")).containsExactly("last night", "last night", "today");
+    assertThat(c.tree()).containsAllEntriesOf(before.get(2));
+    assertThat(a.tree()).containsEntry("private", before.get(0).get("private"));
 
-    assertThat(b.tree()).isEqualTo(before);
-    assertThat(kept(true)).contains("edited\n", "inner\n");
+    choose(c);
+    assertThat(a.tree()).containsAllEntriesOf(before.get(2));
+    assertThat(kept(true)).containsExactly("last night", "last night");
   }
 
   @Test
-  void aClockThatIsBehindDoesNotMakeAJoiningMemberAuthoritative() throws Exception {
+  void aMemberThatMissedTheChoiceKeepsItsCopyUntilTheCommandIsRepeated() throws Exception {
+    for (Member member : cluster.members) {
+      member.write("file", member.name);
+      member.start();
+      until(() -> member.status().files() == 1);
+    }
+    awaitUndecided(c);
+    assertThatThrownBy(() -> b.directory.choose("d")).isInstanceOf(RefusedException.class);
+    a.stop();
+    assertThat(b.directory.choose("c").problems()).singleElement().asString().startsWith("a ");
+    until(() -> "c".equals(b.read("file")));
+
+    a.start();
+    awaitUndecided(a);
+    assertThat(a.read("file")).isEqualTo("a");
+    choose(c);
+    assertThat(kept(true)).containsExactlyInAnyOrder("a", "b");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aDifferingFileBringsBackItsDeletedDirectoryOnlyIfItIsChosen(boolean chosen)
+      throws Exception {
+    writeFiles(a, "album", 1);
+    writeFiles(a, "other", 2);
+    cluster.start();
+    c.stop();
+    a.shell("rm -r album");
+    until(() -> !b.has("album"));
+    c.shell("rm -r ../data; echo newer > album/0");
+    c.start();
+    until(() -> c.status().failed() > 0);
+    assertThat(a.has("album")).isFalse();
+
+    choose(chosen ? c : a);
+    assertThat(a.has("album")).isEqualTo(chosen);
+    assertThat(a.read("album/0")).isEqualTo(chosen ? "newer\n" : null);
+  }
+
+  @Test
+  void aClockThatIsBehindDoesNotRankAJoiningMemberFirst() throws Exception {
 
     a.start();
     a.awaitState(State.FIRST_COPY);
@@ -78,8 +131,9 @@ class JoinTest extends ClusterFixture {
     b.write("video", "int");
     a.start();
     b.start();
-    until(() -> "intact".equals(b.read("video")));
+    until(() -> b.status().failed() == 1);
 
+    assertThat(a.status().failed()).isZero();
     assertThat(a.read("video")).isEqualTo("intact");
   }
 
@@ -131,8 +185,11 @@ class JoinTest extends ClusterFixture {
     if (!archiveHasMarker) {
       c.awaitState(State.MARKER_MISSING);
       c.directory.refill();
+      cluster.awaitEqual();
+    } else {
+      awaitUndecided(c);
+      choose(a);
     }
-    cluster.awaitEqual();
 
     assertThat(a.read("video")).isEqualTo("intact");
     assertThat(kept(true)).containsExactly("int");
@@ -151,7 +208,8 @@ class JoinTest extends ClusterFixture {
 
     // The new time ends the wait for big-settle, and is later than that of the intact file.
     c.shell("chmod g+w video; touch -d '2 minutes ago' video");
-    cluster.awaitEqual();
+    awaitUndecided(c);
+    choose(a);
 
     assertThat(a.read("video")).isEqualTo("intact");
     assertThat(kept(true)).containsExactly("int");
@@ -178,7 +236,7 @@ class JoinTest extends ClusterFixture {
   }
 
   @Test
-  void aJoiningMembersNewerFilesLoseAgainstAnEditAndADeletion() throws Exception {
+  void aJoiningMembersNewerFilesUndoNeitherAnEditNorADeletion() throws Exception {
     a.shell("for name in edited deleted other; do echo original > $name; done; cp -a * " + c.root);
     a.start();
     b.start();
@@ -189,7 +247,8 @@ class JoinTest extends ClusterFixture {
     c.write("deleted", "newer upload");
 
     c.start();
-    cluster.awaitEqual();
+    awaitUndecided(c);
+    choose(a);
 
     assertThat(a.tree()).containsOnlyKeys("edited", "other");
     assertThat(a.read("edited")).isEqualTo("older edit");

@@ -161,6 +161,11 @@ class MishapsTest extends ClusterFixture {
     b.stop();
     b.shell("cd ..; rm -r " + parts + "; cp -a backup/* .");
     b.start();
+    if (parts.contains("uploads")) {
+      awaitUndecided(b);
+      assertThat(a.tree()).isEqualTo(before);
+      choose(a);
+    }
     cluster.awaitEqual();
     assertThat(b.tree()).isEqualTo(before);
   }
@@ -175,7 +180,8 @@ class MishapsTest extends ClusterFixture {
     Files.writeString(b.data.resolve("uploads.db"), "This is not a database. ".repeat(100));
     b.shell("rm d/1; echo differs > d/2; echo unknown > unknown");
     b.start();
-    cluster.awaitEqual();
+    awaitUndecided(b);
+    choose(a);
     assertThat(a.read("d/1")).isEqualTo("d1");
     assertThat(a.read("unknown")).isEqualTo("unknown\n");
     assertThat(Stream.concat(Stream.of(a.read("d/2")), kept(true).stream()))

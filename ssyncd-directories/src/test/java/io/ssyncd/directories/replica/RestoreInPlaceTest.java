@@ -68,7 +68,8 @@ class RestoreInPlaceTest extends ClusterFixture {
     stopBetweenClockTicks();
     c.shell("rm renamed; ! head -c 500K ../backup.tar | tar x");
     c.start();
-    cluster.awaitEqual();
+    awaitUndecided(c);
+    choose(a);
     assertThat(a.tree()).isEqualTo(before);
     assertThat(a.directory.listKept("video", true).files()).hasSize(1);
   }

@@ -77,10 +77,11 @@ public enum DirectoryWarning implements WarningType {
           + " as devices, links that point out of the tree, or files whose owner is unknown"
           + " here or whose ACL cannot be applied. If a file was renamed to a path that cannot"
           + " be published, the other members keep it under its old name. Deletions that may"
-          + " be such renames wait too. All other changes are replicated.",
+          + " be such renames wait too. So does a file that differed when a member joined."
+          + " All other changes are replicated.",
       "`ssyncdctl directories status NAME` lists up to ten entries with their causes. Fix them, or"
-          + " add them to `exclude` on all members. The daemon retries. Entries with ACLs need no"
-          + " action while only the first member runs."),
+          + " add them to `exclude` on all members. The daemon retries. For files that differed"
+          + " at a join, name the right copy with `ssyncdctl directories choose NAME MEMBER`."),
   DIRECTORY_PEER_FAILING(
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,

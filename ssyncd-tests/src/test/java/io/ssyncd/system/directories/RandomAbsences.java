@@ -23,7 +23,7 @@ import java.util.function.Consumer;
  */
 final class RandomAbsences {
   private static final String ARCHIVE = "archive";
-  private static final String VIDEO = ARCHIVE + "/video";
+  static final String VIDEO = ARCHIVE + "/video";
   private static final int VIDEO_BYTES = 200_000;
   private static final List<String> ATTRIBUTE_COMMANDS =
       List.of("chmod g+w", "chown 1:2", "touch -d 2024-05-06", "setfacl -m u:daemon:rwx");
@@ -200,6 +200,14 @@ final class RandomAbsences {
       trees.cluster.awaitThat(
           "a missing marker", () -> member.hasWarning("directory-marker-missing"));
       member.runCtl("directories", "restore", "uploads").assertSuccess();
+    } else {
+      // The member forgets the choice if it only then finds out that it must rejoin.
+      String intact = MEMBERS.get(users.indexOf(user));
+      SharedTrees.await(
+          () -> {
+            member.runCtl("directories", "choose", "uploads", intact);
+            trees.assertIdleAndHealthy();
+          });
     }
     trees.awaitEqualTrees();
     assertThat(UploadFiles.idOf(root.resolve(VIDEO)))

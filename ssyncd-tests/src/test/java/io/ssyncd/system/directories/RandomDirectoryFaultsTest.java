@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.LocalTime;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -110,7 +111,34 @@ class RandomDirectoryFaultsTest {
     absences =
         new RandomAbsences(trees, reference, users, detector, this::logEvent, random.nextLong());
     absences.writeArchive(ROUNDS);
-    cluster = trees.cluster.start();
+    cluster = trees.cluster;
+    startWithDifferingCopies();
+  }
+
+  /** The members start in any order. Only the first user's member has the current video. */
+  private void startWithDifferingCopies() throws Exception {
+    String video = RandomAbsences.VIDEO;
+    List<String> order = new ArrayList<>(MEMBERS);
+    Collections.shuffle(order, random);
+    Map<String, Long> uploads = new HashMap<>();
+    for (String member : order) {
+      Path file = root(member).resolve(video);
+      if (!Files.exists(file)) {
+        Files.createDirectories(file.getParent());
+        Files.write(file, UploadFiles.contents(uploads.size(), 1000));
+      }
+      uploads.put(member, UploadFiles.idOf(file));
+      cluster.member(member).start();
+    }
+    cluster.awaitThat(
+        "a report of the differing copies",
+        () -> cluster.members().stream().anyMatch(each -> each.hasWarning("directory-entries-failed")));
+    for (String member : MEMBERS) {
+      assertThat(UploadFiles.idOf(root(member).resolve(video))).isEqualTo(uploads.get(member));
+    }
+    SharedTrees.await(() -> cluster.member("lb2").runCtl("directories", "choose", "uploads", "lb1").assertSuccess());
+    trees.awaitEqualTrees();
+    MEMBERS.forEach(member -> contested.accept(trees.conflictCopies(member)));
   }
 
   @AfterEach

@@ -38,6 +38,7 @@ public final class NotConfiguredHandlers {
             "dismiss",
             "restore",
             "refill",
+            "choose",
             "confirm",
             "verify"),
         "no shared directories are configured. Add ssyncd.directories.sets.NAME { path ="
