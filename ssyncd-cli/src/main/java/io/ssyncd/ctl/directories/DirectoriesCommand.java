@@ -283,7 +283,10 @@ public final class DirectoriesCommand extends BaseCommand {
     @Parameters(index = "0", paramLabel = "NAME", description = "The shared directory's name.")
     private String name = "";
 
-    @Parameters(index = "1", paramLabel = "MEMBER", description = "The member with the right files.")
+    @Parameters(
+        index = "1",
+        paramLabel = "MEMBER",
+        description = "The member with the right files.")
     private String member = "";
 
     @Override

@@ -116,10 +116,26 @@ public final class Staging {
           || !from.move(keptName, directory(), name)) {
         return null;
       }
-      setAttributes(file, content, /* withAcl= */ true);
+      setAttributes(file, keepSetIdBits(stat, kept, content), /* withAcl= */ true);
       tree.syncLater(file);
     }
     return staged(name, content);
+  }
+
+  /**
+   * Versions lack a file's setuid and setgid bits, so the sender may have removed its own. The
+   * local bits therefore stay only if the change cannot let more users run the file, or change its
+   * IDs.
+   */
+  public static Content keepSetIdBits(EntryStat stat, Content old, Content target) {
+    boolean keep =
+        stat.isFile()
+            && target.owner().equals(old.owner())
+            && target.group().equals(old.group())
+            && !target.widensAccessOf(old);
+    return keep
+        ? target.withMode(target.mode() | (stat.mode() & ContentReader.SETUID_AND_SETGID))
+        : target;
   }
 
   private Staged staged(String name, Content content) throws IOException {

@@ -126,6 +126,10 @@ public final class DirectoryIndex implements AutoCloseable {
     RESTORED,
     /** The member whose copy an operator has chosen; see {@code CopyChoice}. */
     CHOSEN,
+    /** See {@code TopRules.Top.changedMs}. */
+    TOP_CHANGED,
+    /** A hash of the attributes that the top directory last adopted from a peer. */
+    TOP_ADOPTED,
     /** The highest sequence number of an expired tombstone. */
     EXPIRED,
     /** A hash of the settings that decide which entries are replicated, and in which direction. */

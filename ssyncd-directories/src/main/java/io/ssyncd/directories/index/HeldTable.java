@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The local changes that are inspected but not yet published: deletions, replacements by older
- * files, the changes of a restore, and all changes on a receive-only member. Times are from the monotonic clock.
+ * files, the changes of a restore, and all changes on a receive-only member. Times are from the
+ * monotonic clock.
  */
 public final class HeldTable {
   /** Selects all changes, except those that wait for {@link Wait#REFUSED_TARGET}. */

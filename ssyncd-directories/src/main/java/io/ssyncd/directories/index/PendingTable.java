@@ -65,6 +65,12 @@ public final class PendingTable {
     return db.number("SELECT 1 FROM pending WHERE path = ? LIMIT 1", path) != 0;
   }
 
+  public List<Version> versionsOf(String path) {
+    return mayHaveRows
+        ? select("WHERE path = ?", path).stream().map(Offer::version).toList()
+        : List.of();
+  }
+
   public boolean isUndecided(String path) {
     return mayHaveRows
         && db.number("SELECT 1 FROM pending WHERE path = ? AND error = ? LIMIT 1", path, UNDECIDED)
@@ -89,7 +95,8 @@ public final class PendingTable {
   /** Returns whether an offer below a directory may still succeed soon, or awaits a choice. */
   public boolean hasRecentOfferBelow(String directory) {
     return db.number(
-            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND (attempts < 5 OR error = ?) LIMIT 1",
+            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND (attempts < 5 OR error = ?)"
+                + " LIMIT 1",
             directory + "/",
             directory + "0",
             UNDECIDED)

@@ -82,6 +82,13 @@ public record Content(
         && acl.equals(other.acl);
   }
 
+  /** Returns whether an entry keeps its owner and group, but may admit more users. */
+  public boolean widensAccessOf(Content old) {
+    return owner.equals(old.owner)
+        && group.equals(old.group)
+        && ((mode & ~old.mode) != 0 || !acl.equals(old.acl));
+  }
+
   /** Returns 64 bits that equal data has in common, for looking it up. */
   public long shortHash() {
     long hash = 0;

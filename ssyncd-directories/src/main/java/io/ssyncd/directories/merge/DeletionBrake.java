@@ -2,10 +2,10 @@ package io.ssyncd.directories.merge;
 
 /**
  * Decides whether a member's unpublished deletions need an operator's confirmation. Replacements by
- * older files or earlier contents count as deletions, and renames do not. Short-lived and exempt files count only if
- * the directory is emptied. A file's age comes from its birth time, so old files that were moved in
- * stay protected. Exempt files are left out of the total, so a large cache does not raise the
- * limit.
+ * older files or earlier contents count as deletions, and renames do not. Short-lived and exempt
+ * files count only if the directory is emptied. A file's age comes from its birth time, so old
+ * files that were moved in stay protected. Exempt files are left out of the total, so a large cache
+ * does not raise the limit.
  */
 public final class DeletionBrake {
   /** Up to this many deletions in an hour are always allowed, unless they empty the directory. */

@@ -209,7 +209,9 @@ final class ConflictBackups {
     String name = Staging.temporaryName();
     try {
       Staged staged =
-          kept.content().isFile() ? stage(tree, staging, name, kept) : staging.create(kept.content());
+          kept.content().isFile()
+              ? stage(tree, staging, name, kept)
+              : staging.create(kept.content());
       name = staged.name();
       tree.privateDirectory(KeptFiles.directory(Reason.CONFLICT, kept.time()));
       store.sync(tree);

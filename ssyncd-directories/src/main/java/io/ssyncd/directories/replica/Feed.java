@@ -9,6 +9,8 @@ import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Cursor;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.EntryTable.Row;
+import io.ssyncd.directories.merge.Content;
+import io.ssyncd.directories.merge.TopRules.Top;
 import io.ssyncd.directories.merge.Version;
 import io.ssyncd.directories.replica.StopException.Cause;
 import java.io.DataInputStream;
@@ -20,6 +22,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Serves this member's rows and the contents of its files to the peers. Thread-safe. */
 final class Feed {
@@ -35,6 +38,7 @@ final class Feed {
   private final DirectoryIndex index;
   private final Publisher publisher;
   private final StatusReporter reporter;
+  private final TopDirectory top;
 
   /** The last count for each peer. The store's lock guards it. */
   private final Map<String, Backlog> backlogs = new HashMap<>();
@@ -115,7 +119,26 @@ final class Feed {
     }
   }
 
-  Feed(Store store, Publisher publisher, StatusReporter reporter) {
+  /**
+   * A page, and the top directory that protects its entries. Release 1.3.0 neither asks for that
+   * directory nor sends it.
+   */
+  record Response(Page page, @Nullable Top top) {
+    static Response readFrom(DataInputStream in) throws IOException {
+      Page page = Page.readFrom(in);
+      if (in.read() <= 0) {
+        return new Response(page, null);
+      }
+      Top top = new Top(Content.readFrom(in), in.readLong(), in.readBoolean());
+      if (!top.attributes().isDirectory() || (top.attributes().mode() & ~07777) != 0) {
+        throw new IOException("the peer sent an invalid top directory");
+      }
+      return new Response(page, top);
+    }
+  }
+
+  Feed(Store store, Publisher publisher, StatusReporter reporter, TopDirectory top) {
+    this.top = top;
     this.reporter = reporter;
     this.publisher = publisher;
     this.store = store;
@@ -136,6 +159,8 @@ final class Feed {
           out.writeLong(ownWriter);
           out.writeLong(reader.joinId);
           out.writeLong(reader.indexAgeMs());
+          // This asks for the top directory.
+          out.writeBoolean(true);
         });
   }
 
@@ -155,6 +180,15 @@ final class Feed {
     store.awaitCommitAfter(cursor, waitMs);
     OwnIds own = new OwnIds(peersWriter, peersWriter == 0 ? 0 : joinId);
     store.locked(() -> page(peer, own, cursor, mustRejoin)).writeTo(out);
+    if (in.read() > 0) {
+      Top published = top.published();
+      out.writeBoolean(published != null);
+      if (published != null) {
+        published.attributes().writeTo(out);
+        out.writeLong(published.changedMs());
+        out.writeBoolean(published.hasFiles());
+      }
+    }
   }
 
   private Trailer trailer(String peer) {

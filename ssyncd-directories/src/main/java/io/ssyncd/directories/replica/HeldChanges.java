@@ -35,9 +35,9 @@ import org.slf4j.LoggerFactory;
  * Publishes the changes in the {@link HeldTable} unless the {@link DeletionBrake} holds them, and
  * lets an operator confirm or revert them. Thread-safe.
  *
- * <p>If an outdated marker appears under a running daemon, every change to a known path is held
- * for an hour, because the restore of a backup may still be running. The {@link RestoreDetector}
- * can start the same hold.
+ * <p>If an outdated marker appears under a running daemon, every change to a known path is held for
+ * an hour, because the restore of a backup may still be running. The {@link RestoreDetector} can
+ * start the same hold.
  */
 final class HeldChanges {
   private static final Pacer COUNT_PACER = new Pacer(10, Duration.ZERO, Duration.ofSeconds(5));
@@ -293,7 +293,8 @@ final class HeldChanges {
   /** A restore may have brought back the entry's directory too. */
   private boolean publishParent(Tree tree, String path) {
     try {
-      publisher.publishDirectory(tree, store.newReader(tree), RawPaths.parent(path), new HashSet<>());
+      publisher.publishDirectory(
+          tree, store.newReader(tree), RawPaths.parent(path), new HashSet<>());
       return true;
     } catch (IOException e) {
       publisher.failures.put(path, String.valueOf(e.getMessage()));

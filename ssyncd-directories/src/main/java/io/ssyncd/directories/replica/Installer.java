@@ -201,6 +201,18 @@ final class Installer {
       store.put(path, row, next, EntryStat.fingerprintOf(stat));
       return Outcome.DONE;
     }
+    if (stat != null
+        && stat.isFile()
+        && (stat.mode() & ContentReader.SETUID_AND_SETGID) != 0
+        && old != null
+        && target != null
+        && old.hasSameData(target)
+        && target.widensAccessOf(old)) {
+      // The author's copy lacks the bit, so the change says nothing about who may run this file.
+      throw new IOException(
+          "it has the setuid or setgid bit here, and another member has opened its copy to more"
+              + " users. Set its mode and ACL on this member");
+    }
     // A change of attributes in place would also affect the file's other hard links.
     boolean inPlace =
         stat != null

@@ -117,7 +117,9 @@ final class IntentRunner {
       }
       // A directory may have an ACL that is not published yet.
       Staging.setAttributes(
-          entry, keepSetIdBits(stat, old, target), /* withAcl= */ !old.acl().equals(target.acl()));
+          entry,
+          Staging.keepSetIdBits(stat, old, target),
+          /* withAcl= */ !old.acl().equals(target.acl()));
       tree.syncLater(entry);
       // A write during the change would have lost its timestamp, so the file must be read again.
       store.put(
@@ -127,23 +129,6 @@ final class IntentRunner {
           stat.isFile() ? EntryStat.UNKNOWN : entry.stat().fingerprint());
       return true;
     }
-  }
-
-  /**
-   * Versions lack a file's setuid and setgid bits, so the sender may have removed its own. The
-   * local bits therefore stay only if the change cannot let more users run the file, or change its
-   * IDs.
-   */
-  private static Content keepSetIdBits(EntryStat stat, Content old, Content target) {
-    boolean keep =
-        stat.isFile()
-            && (target.mode() & ~old.mode()) == 0
-            && target.owner().equals(old.owner())
-            && target.group().equals(old.group())
-            && target.acl().equals(old.acl());
-    return keep
-        ? target.withMode(target.mode() | (stat.mode() & ContentReader.SETUID_AND_SETGID))
-        : target;
   }
 
   private void record(Intent intent, @Nullable Row row, @Nullable EntryStat stat) {

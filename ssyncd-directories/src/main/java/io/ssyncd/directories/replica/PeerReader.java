@@ -6,6 +6,7 @@ import io.ssyncd.directories.RawPaths;
 import io.ssyncd.directories.index.DirectoryIndex.Cursor;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
 import io.ssyncd.directories.index.PendingTable.Offer;
+import io.ssyncd.directories.merge.TopRules.Top;
 import io.ssyncd.directories.replica.StopException.Cause;
 import java.io.IOException;
 import java.time.Duration;
@@ -30,6 +31,7 @@ final class PeerReader {
   final String peer;
   private final Store store;
   private final Receiver receiver;
+  private final TopDirectory top;
   private final DirectoryNetwork network;
 
   /**
@@ -54,7 +56,9 @@ final class PeerReader {
       long completeForRefill,
       boolean settingsDiffer) {}
 
-  PeerReader(String peer, Store store, Receiver receiver, DirectoryNetwork network) {
+  PeerReader(
+      String peer, Store store, Receiver receiver, TopDirectory top, DirectoryNetwork network) {
+    this.top = top;
     this.peer = peer;
     this.store = store;
     this.receiver = receiver;
@@ -75,12 +79,17 @@ final class PeerReader {
                 : SHORT_POLL_MS;
     Feed.Page page;
     try {
-      page =
+      Feed.Response response =
           network.request(
               peer,
               Feed.pollRequest(store, cursor, waitMs, ownWriter),
               Protocol.TIMEOUT.dividedBy(2),
-              Feed.Page::readFrom);
+              Feed.Response::readFrom);
+      page = response.page();
+      Top theirs = response.top();
+      if (theirs != null) {
+        top.follow(peer, theirs);
+      }
     } catch (IOException e) {
       store.requireRunning();
       boolean first = before.error.isEmpty();

@@ -354,6 +354,9 @@ final class Publisher {
         } else if (mayBeFromRestore(row, finding.known.held, finding.content)) {
           hold(change.path, stat, finding.content, /* counts= */ true);
           clearReports(change.path);
+        } else if (!finding.open
+            && MissingAcls.apply(store, tree, change.path, stat, finding.content)) {
+          changed(change.path, change.scan, /* renamed= */ false);
         } else {
           publishDirectory(tree, reader, RawPaths.parent(change.path), publishedDirectories);
           publish(

@@ -63,6 +63,7 @@ final class Replica implements AutoCloseable {
   private final ConflictBackups backups;
   private final PrefixCheck prefixCheck;
   private final Receiver receiver;
+  private final TopDirectory top;
   private final Feed feed;
   private final Map<String, PeerReader> peers = new ConcurrentHashMap<>();
   private volatile long firstScanEnded = Long.MAX_VALUE;
@@ -71,7 +72,12 @@ final class Replica implements AutoCloseable {
   private boolean trashChecked;
   private Set<String> mounts = Set.of();
 
-  Replica(Store store, DirectoryNetwork network, LongAdder fetchedBytes, Path backupDirectory, long logMinFreeBytes) {
+  Replica(
+      Store store,
+      DirectoryNetwork network,
+      LongAdder fetchedBytes,
+      Path backupDirectory,
+      long logMinFreeBytes) {
     this.store = store;
     this.network = network;
     this.prefixCheck = new PrefixCheck(store, network);
@@ -85,7 +91,8 @@ final class Replica implements AutoCloseable {
     this.choice = new CopyChoice(store, network);
     this.verifier = new Verifier(store, network);
     this.reporter = new StatusReporter(store, publisher, watcher, peers.values(), fetchedBytes);
-    this.feed = new Feed(store, publisher, reporter);
+    this.top = new TopDirectory(store);
+    this.feed = new Feed(store, publisher, reporter, top);
   }
 
   /** Completes the changes that a crash interrupted, and then starts to replicate. */
@@ -296,7 +303,7 @@ final class Replica implements AutoCloseable {
     store.incompleteRelays.retainAll(members);
     for (String member : members) {
       if (!peers.containsKey(member)) {
-        PeerReader reader = new PeerReader(member, store, receiver, network);
+        PeerReader reader = new PeerReader(member, store, receiver, top, network);
         peers.put(member, reader);
         run(
             "from-" + member,
@@ -308,6 +315,7 @@ final class Replica implements AutoCloseable {
       }
     }
     try (Tree tree = store.openTree()) {
+      top.observe(tree);
       store.runLocked(
           () -> {
             store.requireOriginalMarker(tree);

@@ -333,7 +333,8 @@ final class SimulatedHistory {
   /** A backup is copied over a stopped member's tree. It is outdated, or it is cut off. */
   private void restoreCarelessly() {
     SimulatedMember member = pick(writers);
-    List<String> files = member.tree.keySet().stream().filter(p -> member.tree.get(p).isFile()).toList();
+    List<String> files =
+        member.tree.keySet().stream().filter(p -> member.tree.get(p).isFile()).toList();
     if (files.isEmpty()) {
       return;
     }

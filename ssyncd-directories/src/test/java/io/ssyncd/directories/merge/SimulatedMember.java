@@ -459,7 +459,11 @@ final class SimulatedMember {
     return !indexed
         || mayLackTombstones()
         || !isOverdue(peer, offer)
-        || offers().anyMatch(each -> each.row.path.startsWith(prefix) && (each.attempts < 5 || isUndecided(each.row.path)));
+        || offers()
+            .anyMatch(
+                each ->
+                    each.row.path.startsWith(prefix)
+                        && (each.attempts < 5 || isUndecided(each.row.path)));
   }
 
   /** Follows {@code Incoming.mayKeepDirectory}. */
@@ -538,7 +542,9 @@ final class SimulatedMember {
   private void store(String path, Version stored, BitSet past) {
     Row replaced = index.put(path, new Row(path, stored, ++sequence, past));
     if (replaced != null && !replaced.version.content().hasSameData(stored.content())) {
-      earlier.computeIfAbsent(path, unused -> new HashSet<>()).add(replaced.version.content().data());
+      earlier
+          .computeIfAbsent(path, unused -> new HashSet<>())
+          .add(replaced.version.content().data());
     }
     pasts.put(path, past);
     oracle.stored(name, path, stored);

@@ -7,16 +7,26 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import io.ssyncd.directories.disk.ContentReader;
 import io.ssyncd.directories.disk.Staging;
 import io.ssyncd.directories.disk.Tree;
+import io.ssyncd.directories.index.DirectoryIndex;
+import io.ssyncd.directories.index.PendingTable.Offer;
+import io.ssyncd.directories.merge.Author;
 import io.ssyncd.directories.merge.Content;
+import io.ssyncd.directories.merge.Version;
 import io.ssyncd.files.tree.FileProcessingThrottle;
 import io.ssyncd.session.Bytes;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 @Tag("directories")
 class AclsTest extends ClusterFixture {
+  private long offers;
+
   private void awaitEqualAcls() {
     until(() -> a.acls().equals(b.acls()) && a.acls().equals(c.acls()));
     cluster.awaitEqual();
@@ -74,18 +84,63 @@ class AclsTest extends ClusterFixture {
   }
 
   @Test
-  void aCopyKeepsItsSetuidAndSetgidBitsUnlessAChangeMayGrantAccess() throws Exception {
-    a.shell("touch touched narrowed widened acl; chmod 754 *");
+  void anOriginalKeepsItsSetuidAndSetgidBitsAndRefusesWiderAccess() throws Exception {
+    a.shell(
+        "for name in touched narrowed widened acl old; do echo $name > $name; done; chmod 754 *");
     cluster.start();
     a.shell("chmod ug+s *");
     a.write("earlier", "x");
     until(() -> b.has("earlier"));
-    b.shell("touch touched; chmod o-r narrowed; chmod o+x widened; setfacl -m u:daemon:rx acl");
+    b.shell(
+        "touch touched; chmod o-r narrowed; chmod o+x widened; setfacl -m u:daemon:rx acl;"
+            + " mv old renamed");
     b.write("later", "x");
-    until(() -> a.has("later"));
-    a.shell("stat -c '%n %a' acl narrowed touched widened > ../modes");
+    until(() -> a.has("later") && a.has("renamed") && a.status().failed() == 2);
+    a.shell("stat -c '%n %a' acl narrowed renamed touched widened > ../modes");
     assertThat(Files.readAllLines(a.root.resolveSibling("modes")))
-        .containsExactly("acl 754", "narrowed 6750", "touched 6754", "widened 755");
+        .containsExactly(
+            "acl 6754", "narrowed 6750", "renamed 6754", "touched 6754", "widened 6754");
+
+    a.shell("chmod 6755 widened; setfacl -m u:daemon:rx acl");
+    until(() -> a.status().failed() == 0);
+    assertThat(Files.getAttribute(a.root.resolve("widened"), "unix:mode")).isEqualTo(0106755);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"echo edit >> file, file", "chmod o-r file, file", "mv file renamed, renamed"})
+  void aChangeWaitsForTheAclThatItsMemberCannotApply(String change, String path) throws Exception {
+    a.shell("echo original | tee file other; chmod 644 file");
+    cluster.start();
+    Map<String, String> before = a.tree();
+    offerAcl("user:no-such-user:r--");
+    until(() -> b.status().failed() == 1 && !b.status().scanning());
+
+    b.shell(change + "; rm other");
+    until(
+        () ->
+            !a.has("other")
+                && b.status().failures().stream()
+                    .anyMatch(each -> each.reason().contains("would remove an ACL")));
+    assertThat(a.tree()).containsOnlyKeys("file").containsEntry("file", before.get("file"));
+
+    Map<String, String> changed = b.tree();
+    offerAcl("user:daemon:r--");
+    awaitEqualAcls();
+    assertThat(a.tree()).isEqualTo(changed).containsOnlyKeys(path);
+    assertThat(a.acls()).contains("user:daemon:r--");
+  }
+
+  /** All members of one process know the same users, so the offer is put into the index of b. */
+  private void offerAcl(String entry) throws IOException {
+    b.stop();
+    try (DirectoryIndex index = new DirectoryIndex(b.data.resolve("uploads.db"))) {
+      Version known = index.entries.get("file").version();
+      Content content = known.content().withAcl("group::r--," + entry);
+      Version offered = new Author(7, 0, false).write(known, content, false, 0, ++offers);
+      index.pending.put(new Offer("a", 1, "file", offered, 0, 0), /* big= */ false, 0, null);
+      index.commit();
+    }
+    b.start();
   }
 
   @Test

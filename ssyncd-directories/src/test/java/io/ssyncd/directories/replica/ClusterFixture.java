@@ -48,7 +48,8 @@ abstract class ClusterFixture {
         () ->
             member.status().failures().stream()
                     .anyMatch(each -> each.reason().equals(PendingTable.UNDECIDED))
-                && cluster.members.stream().allMatch(each -> each.status().state() == State.CURRENT));
+                && cluster.members.stream()
+                    .allMatch(each -> each.status().state() == State.CURRENT));
   }
 
   void choose(Member chosen) throws IOException {

@@ -67,7 +67,9 @@ class JoinTest extends ClusterFixture {
     a.write("d/new", "flows");
     until(() -> b.has("d/new") && c.has("d/new"));
 
-    assertThat(cluster.members).map(each -> each.read("d/upload")).containsExactly("last night", "last night", "today");
+    assertThat(cluster.members)
+        .map(each -> each.read("d/upload"))
+        .containsExactly("last night", "last night", "today");
     assertThat(c.tree()).containsAllEntriesOf(before.get(2));
     assertThat(a.tree()).containsEntry("private", before.get(0).get("private"));
 

@@ -89,9 +89,11 @@ public enum DirectoryWarning implements WarningType {
       "Run ssyncdctl status on both members; check data.port in the firewalls.",
       "This member's requests for another member's changes have failed for more than 10 s,"
           + " although that member is reachable on the cluster port. Its changes arrive only if a"
-          + " third member relays them.",
+          + " third member relays them. This member also refuses the changes of a member whose top"
+          + " directory admits fewer users than its own.",
       "Run `ssyncdctl status` on the member that the message names. Check that the firewalls allow"
-          + " `data.port` in both directions."),
+          + " `data.port` in both directions. If the message names the top directory, give it the"
+          + " same owner, group, mode and ACL on all members."),
   DIRECTORY_DIFFERS(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,

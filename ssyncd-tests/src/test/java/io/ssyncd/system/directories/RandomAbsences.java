@@ -175,7 +175,7 @@ final class RandomAbsences {
                   .formatted(random.nextInt(10_000, VIDEO_BYTES), source, source, VIDEO);
           case OLD_BACKUP -> "tar xf ../backup.tar";
           case CP_IN_PLACE, CUT_OFF_IN_PLACE, ATTRIBUTES ->
- throw new IllegalArgumentException(kind + " replaces no tree");
+              throw new IllegalArgumentException(kind + " replaces no tree");
         });
     detector.beginWrite(trees.root(member).resolve(VIDEO));
     shell(trees.disk(member), "rm -r tree; mv copy tree");

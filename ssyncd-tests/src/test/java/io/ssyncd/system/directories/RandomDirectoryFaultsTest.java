@@ -132,11 +132,18 @@ class RandomDirectoryFaultsTest {
     }
     cluster.awaitThat(
         "a report of the differing copies",
-        () -> cluster.members().stream().anyMatch(each -> each.hasWarning("directory-entries-failed")));
+        () ->
+            cluster.members().stream()
+                .anyMatch(each -> each.hasWarning("directory-entries-failed")));
     for (String member : MEMBERS) {
       assertThat(UploadFiles.idOf(root(member).resolve(video))).isEqualTo(uploads.get(member));
     }
-    SharedTrees.await(() -> cluster.member("lb2").runCtl("directories", "choose", "uploads", "lb1").assertSuccess());
+    SharedTrees.await(
+        () ->
+            cluster
+                .member("lb2")
+                .runCtl("directories", "choose", "uploads", "lb1")
+                .assertSuccess());
     trees.awaitEqualTrees();
     MEMBERS.forEach(member -> contested.accept(trees.conflictCopies(member)));
   }
