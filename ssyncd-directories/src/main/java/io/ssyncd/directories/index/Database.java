@@ -74,7 +74,9 @@ final class Database implements AutoCloseable {
             protected void xFunc() throws SQLException {
               try {
                 String path = RawPaths.child(raw(value_blob(0)), raw(value_blob(1)));
-                result(predicate.test(path, Version.readColumn(value_blob(2))) ? 1 : 0);
+                DataInputStream value =
+                    new DataInputStream(new ByteArrayInputStream(value_blob(2)));
+                result(predicate.test(path, Version.readColumn(value)) ? 1 : 0);
               } catch (IOException e) {
                 throw new SQLException(e);
               }
@@ -128,8 +130,6 @@ final class Database implements AutoCloseable {
       Object value = values[i];
       if (value instanceof String raw) {
         value = RawPaths.bytes(raw);
-      } else if (value instanceof Version version) {
-        value = DataEncoder.encode(version::writeTo);
       } else if (value instanceof Content content) {
         value = DataEncoder.encode(content::writeTo);
       } else if (value instanceof Enum<?> constant) {
@@ -156,10 +156,6 @@ final class Database implements AutoCloseable {
   /** Reads a path from a column of parents and the following column of names. */
   static String path(ResultSet row, int column) throws SQLException {
     return RawPaths.child(raw(row, column), raw(row, column + 1));
-  }
-
-  static Version version(ResultSet row, int column) throws SQLException, IOException {
-    return Version.readColumn(row.getBytes(column));
   }
 
   static @Nullable Content content(ResultSet row, int column) throws SQLException, IOException {

@@ -130,6 +130,8 @@ public final class DirectoryIndex implements AutoCloseable {
     TOP_CHANGED,
     /** A hash of the attributes that the top directory last adopted from a peer. */
     TOP_ADOPTED,
+    /** The sequence number up to which all rows have checksums. */
+    CHECKSUMS,
     /** The highest sequence number of an expired tombstone. */
     EXPIRED,
     /** A hash of the settings that decide which entries are replicated, and in which direction. */
@@ -165,6 +167,7 @@ public final class DirectoryIndex implements AutoCloseable {
         Pattern.compile(";").splitAsStream(SCHEMA).forEach(db::update);
         db.update("PRAGMA user_version = " + FORMAT);
       }
+      StateChecksum.verify(db);
       variables = new Variables(db);
       IndexConversion.apply(db, variables);
       kept = new KeptTable(db, variables);
@@ -340,6 +343,9 @@ public final class DirectoryIndex implements AutoCloseable {
 
   public void commit() {
     variables.save();
+    if (db.hasChanges()) {
+      StateChecksum.store(db);
+    }
     db.commit();
   }
 

@@ -29,6 +29,8 @@ public final class EntryTable {
   private final Variables variables;
   private final EarlierTable earlier;
 
+  private boolean allHaveChecksums;
+
   /** Selects the files for {@link Variable#EXEMPT_FILES}. */
   Predicate<String> exempt = path -> false;
 
@@ -66,13 +68,34 @@ public final class EntryTable {
     this.variables = variables;
   }
 
-  private static Row read(ResultSet row) throws SQLException, IOException {
+  private Row read(ResultSet row) throws SQLException, IOException {
+    long sequence = row.getLong(1);
+    String path = Database.path(row, 2);
+    boolean checked = sequence <= variables.get(Variable.CHECKSUMS);
     return new Row(
-        row.getLong(1),
-        Database.path(row, 2),
+        sequence,
+        path,
         row.getLong(4),
         row.getLong(5),
-        Database.version(row, 6));
+        VersionColumn.decode(path, sequence, row.getBytes(6), checked));
+  }
+
+  /**
+   * Gives checksums to the next rows that an earlier release has written, and returns whether more
+   * may follow. Such a release numbers its rows above {@link Variable#CHECKSUMS}, also after a
+   * downgrade, so the conversion can stop and continue at any point.
+   */
+  public boolean addChecksums(int limit) {
+    List<Row> rows = after(variables.get(Variable.CHECKSUMS), limit);
+    for (Row row : rows) {
+      db.update(
+          "UPDATE entry SET version = ?1 WHERE seq = ?2 AND version <> ?1",
+          VersionColumn.encode(row.path(), row.sequence(), row.version()),
+          row.sequence());
+      variables.set(Variable.CHECKSUMS, row.sequence());
+    }
+    allHaveChecksums = rows.size() < limit;
+    return !allHaveChecksums;
   }
 
   public @Nullable Row get(String path) {
@@ -85,27 +108,29 @@ public final class EntryTable {
                       "SELECT seq FROM entry WHERE parent = ? AND name = ?",
                       RawPaths.parent(path),
                       RawPaths.name(path))));
+      if (row.isPresent() && !row.get().path().equals(path)) {
+        throw new IndexException(new IOException("a path leads to the row of another"));
+      }
       recent.put(path, row);
     }
     return row.orElse(null);
   }
 
   public List<Row> after(long sequence, int limit) {
-    return db.list(
-        SELECT + "WHERE seq > ? ORDER BY seq LIMIT ?", EntryTable::read, sequence, limit);
+    return db.list(SELECT + "WHERE seq > ? ORDER BY seq LIMIT ?", this::read, sequence, limit);
   }
 
   /**
    * The driver reads the name of each column for every query, so a likely miss asks only for seq.
    */
   private @Nullable Row withSequence(long sequence) {
-    return sequence == 0 ? null : db.find(SELECT + "WHERE seq = ?", EntryTable::read, sequence);
+    return sequence == 0 ? null : db.find(SELECT + "WHERE seq = ?", this::read, sequence);
   }
 
   public List<Row> withSequences(List<Long> sequences) {
     return db.list(
         SELECT + "WHERE seq IN (SELECT value FROM json_each(CAST(? AS TEXT)))",
-        EntryTable::read,
+        this::read,
         sequences.toString());
   }
 
@@ -115,10 +140,7 @@ public final class EntryTable {
 
   public List<Row> directoriesAfter(long sequence, int limit) {
     return db.list(
-        SELECT + "WHERE kind = 2 AND seq > ? ORDER BY seq LIMIT ?",
-        EntryTable::read,
-        sequence,
-        limit);
+        SELECT + "WHERE kind = 2 AND seq > ? ORDER BY seq LIMIT ?", this::read, sequence, limit);
   }
 
   /** Returns a file that has the same data, if there is one. */
@@ -193,7 +215,10 @@ public final class EntryTable {
         live == null || live.isDirectory() ? null : HeldTable.renameKey(live),
         fingerprint,
         now - waitedMs,
-        version);
+        VersionColumn.encode(path, sequence, version));
+    if (allHaveChecksums) {
+      variables.set(Variable.CHECKSUMS, sequence);
+    }
   }
 
   /** Records that the entry on disk still holds the row's version. Peers are not told. */
@@ -214,7 +239,7 @@ public final class EntryTable {
     List<Row> rows =
         db.list(
             SELECT + "INDEXED BY entry_tombstone WHERE kind = 0 AND time < ? AND seq <= ? LIMIT ?",
-            EntryTable::read,
+            this::read,
             beforeTime,
             upToSequence,
             limit);
@@ -235,9 +260,7 @@ public final class EntryTable {
             from,
             upToSequence,
             limit);
-    db
-        .list(SELECT + "WHERE seq > ? AND seq <= ? AND +kind = 0", EntryTable::read, from, to)
-        .stream()
+    db.list(SELECT + "WHERE seq > ? AND seq <= ? AND +kind = 0", this::read, from, to).stream()
         .filter(row -> row.version().allowsEarlySweep())
         .forEach(this::expire);
     variables.set(Variable.SWEPT, Math.max(from, to));

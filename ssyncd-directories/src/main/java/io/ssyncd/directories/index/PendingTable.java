@@ -112,7 +112,7 @@ public final class PendingTable {
         offer.path(),
         offer.peer(),
         offer.sequence(),
-        offer.version(),
+        VersionColumn.encode(offer.path(), offer.sequence(), offer.version()),
         big,
         offer.since(),
         due,
@@ -176,7 +176,8 @@ public final class PendingTable {
                 Database.raw(row, 1),
                 row.getLong(2),
                 Database.raw(row, 3),
-                Database.version(row, 4),
+                VersionColumn.decode(
+                    Database.raw(row, 3), row.getLong(2), row.getBytes(4), /* required= */ false),
                 row.getLong(5),
                 row.getInt(6)),
         values);

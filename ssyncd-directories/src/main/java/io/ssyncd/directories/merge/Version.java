@@ -1,7 +1,6 @@
 package io.ssyncd.directories.merge;
 
 import io.ssyncd.directories.merge.VersionVector.Dot;
-import java.io.ByteArrayInputStream;
 import java.io.DataInput;
 import java.io.DataInputStream;
 import java.io.DataOutput;
@@ -130,22 +129,28 @@ public record Version(
     return createdMs != 0 || allowsEarlySweep() || !edits.equals(history);
   }
 
-  /** Reads a whole database value. Release 1.3.0 stored the extension there without its flag. */
-  public static Version readColumn(byte[] value) throws IOException {
-    DataInputStream in = new DataInputStream(new ByteArrayInputStream(value));
+  /**
+   * Writes a database value. Its extension is always present and has no flag, so release 1.3.0
+   * ignores whatever follows.
+   */
+  public void writeColumn(DataOutput out) throws IOException {
+    withExtension(history, 0, 0).writeTo(out);
+    writeExtension(out);
+  }
+
+  /** Reads a database value of any release, and leaves what follows its extension. */
+  public static Version readColumn(DataInputStream in) throws IOException {
     Version version = readFrom(in);
     return in.available() > 0 ? version.readExtension(in) : version;
   }
 
   private void writeExtension(DataOutput out) throws IOException {
-    if (hasExtension()) {
-      out.writeBoolean(!edits.equals(history));
-      if (!edits.equals(history)) {
-        edits.writeTo(out);
-      }
-      out.writeLong(createdMs);
-      out.writeByte(hops);
+    out.writeBoolean(!edits.equals(history));
+    if (!edits.equals(history)) {
+      edits.writeTo(out);
     }
+    out.writeLong(createdMs);
+    out.writeByte(hops);
   }
 
   private Version readExtension(DataInput in) throws IOException {
@@ -173,7 +178,9 @@ public record Version(
     if (hasSeen) {
       seen.writeTo(out);
     }
-    writeExtension(out);
+    if (hasExtension()) {
+      writeExtension(out);
+    }
   }
 
   public static Version readFrom(DataInput in) throws IOException {

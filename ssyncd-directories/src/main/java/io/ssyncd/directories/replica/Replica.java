@@ -257,6 +257,9 @@ final class Replica implements AutoCloseable {
   }
 
   private void cleanUp() {
+    while (store.locked(() -> store.index.entries.addChecksums(Store.BATCH))) {
+      store.throttleOrStop();
+    }
     try {
       if (store.locked(() -> store.index.get(Variable.KEPT_UNREAD)) != 0) {
         keptFiles.readCatalogues();

@@ -9,6 +9,7 @@ import io.ssyncd.directories.DirectoryStatus.State;
 import io.ssyncd.directories.KeptFile;
 import io.ssyncd.directories.index.DirectoryIndex;
 import io.ssyncd.directories.index.DirectoryIndex.Variable;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -190,6 +191,24 @@ class MishapsTest extends ClusterFixture {
         .extracting(KeptFile::member)
         .containsExactlyInAnyOrder("b", "c");
     assertThatThrownBy(b.directory::refill).isInstanceOf(RefusedException.class);
+  }
+
+  @Test
+  void aFlippedBitInTheIndexChangesNoFile() throws Exception {
+    a.write("passport", "scan");
+    a.write("other", "x");
+    cluster.start();
+    Map<String, String> before = a.tree();
+    b.stop();
+    Path index = b.data.resolve("uploads.db");
+    String bytes = Files.readString(index, StandardCharsets.ISO_8859_1);
+    assertThat(bytes).contains("passport");
+    Files.writeString(index, bytes.replace("passport", "passpost"), StandardCharsets.ISO_8859_1);
+    String marker = b.read(".ssyncd/marker").substring(0, 16);
+    b.start();
+    until(() -> !b.read(".ssyncd/marker").startsWith(marker));
+    cluster.awaitEqual();
+    assertThat(a.tree()).isEqualTo(before);
   }
 
   @Test
