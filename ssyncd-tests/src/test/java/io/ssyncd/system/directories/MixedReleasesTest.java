@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.UnpackedDistribution;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,6 +62,30 @@ class MixedReleasesTest {
     trees.cluster.member("lb3").stop();
     trees.cluster.member("lb3").setInstalledDistribution(oldRelease);
     exchangeChanges(3);
+  }
+
+  @Test
+  @Timeout(value = 15, unit = TimeUnit.MINUTES)
+  void holdsACutOffFileAndAcceptsAChoiceAmongOldPeers() throws Exception {
+    TestClusterMember upgraded = trees.cluster.member("lb1");
+    run("lb2", "echo intact > video");
+    awaitEqualTrees();
+    upgraded.stop();
+    run("lb1", "printf int > video");
+    upgraded.start();
+    await(() -> assertThat(trees.directoryStatus("lb1").path("held").asInt()).isOne());
+    assertThat(run("lb2", "cat video")).isEqualTo("intact");
+
+    upgraded.stop();
+    shell(upgraded.dataDirectory(), "rm directories/uploads.db*");
+    run("lb1", "echo right > video");
+    upgraded.start();
+    await(() -> assertThat(trees.directoryStatus("lb1").path("failed").asInt()).isOne());
+    assertThat(run("lb2", "cat video")).isEqualTo("intact");
+    await(() -> upgraded.runCtl("directories", "choose", "uploads", "lb1").assertSuccess());
+    awaitEqualTrees();
+    assertThat(run("lb2", "cat video")).isEqualTo("right");
+    assertThat(trees.conflictCopies("lb2")).hasSize(1);
   }
 
   private void exchangeChanges(int round) throws Exception {

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
  * Runs {@code -Dssyncd.days} days of ordinary use without an operator, on ext4 file systems that
  * have twice the final size of the tree. The clocks are real, so the trash never expires, and the
  * brake counts all days as one hour. A short {@code settle} lets every append become a version of
- * its own.
+ * its own. One daemon restarts each day.
  */
 @Tag("directories")
 @ExtendWith(ShowsLogsOnFailure.class)
@@ -97,6 +97,7 @@ class UnattendedDaysTest {
       uploadAndFillCache(day);
       appendToLog(member(day));
       clearCache(day);
+      restart(day);
       log.info("Day {}: {}", day, trees.directoryStatus("lb1"));
     }
     trees.verify();
@@ -168,6 +169,15 @@ class UnattendedDaysTest {
                   .isEqualTo(entries));
       trees.assertSucceeds(member, "status");
     }
+  }
+
+  /** The log grows and a temporary file comes and goes while one daemon is stopped. */
+  private void restart(int day) throws Exception {
+    TestClusterMember member = trees.cluster.member(member(day));
+    member.stop();
+    shell(trees.root(member.name()), "echo restarted >> error.log; touch tmp/lock; rm tmp/lock");
+    member.start();
+    trees.awaitEqualTrees();
   }
 
   private void write(Path directory, int files, int size) throws IOException {
