@@ -8,6 +8,7 @@ import io.ssyncd.directories.disk.Tree;
 import io.ssyncd.directories.index.EntryTable.Row;
 import io.ssyncd.directories.index.KeptTable.Kept;
 import io.ssyncd.directories.merge.Content;
+import io.ssyncd.session.Bytes;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -115,7 +116,8 @@ final class PrefixCheck {
                   lastKeepAlive.set(Store.now());
                 }
               });
-      out.writeByte(part.data().equals(reader.hash(file, part.size())) ? IS_PREFIX : DIFFERS);
+      Bytes hash = reader.hash(file, part.size());
+      out.writeByte(hash != null && hash.equals(part.data()) ? IS_PREFIX : DIFFERS);
     }
   }
 
