@@ -92,11 +92,18 @@ public final class PendingTable {
             .anyMatch(each -> each.isLiveDirectory() && !each.content().acl().isEmpty());
   }
 
-  /** Returns whether an offer below a directory may still succeed soon, or awaits a choice. */
+  /** Returns whether an offer below a directory may still succeed soon. */
   public boolean hasRecentOfferBelow(String directory) {
     return db.number(
-            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND (attempts < 5 OR error = ?)"
-                + " LIMIT 1",
+            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND attempts < 5 LIMIT 1",
+            directory + "/",
+            directory + "0")
+        != 0;
+  }
+
+  public boolean hasUndecidedBelow(String directory) {
+    return db.number(
+            "SELECT 1 FROM pending WHERE path > ? AND path < ? AND error = ? LIMIT 1",
             directory + "/",
             directory + "0",
             UNDECIDED)

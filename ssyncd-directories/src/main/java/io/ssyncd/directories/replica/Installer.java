@@ -392,13 +392,15 @@ final class Installer {
     Incoming item = step.item;
     try {
       boolean blocked = !step.intent.version().isLiveDirectory() && hasLiveChildren(step.row);
-      item.obstacle = blocked ? "it still has entries on this member" : item.obstacle;
       item.outcome = blocked ? Outcome.NOT_EMPTY : runner.run(step.intent, step.row);
     } catch (IOException e) {
       item.fail(e);
     }
     if (item.outcome == Outcome.DONE && step.intent.action() == Action.PLACE) {
       item.staged = null;
+    } else if (item.outcome == Outcome.NOT_EMPTY && index.pending.hasUndecidedBelow(item.path())) {
+      // The directory's removal awaits the same choice, and in turn holds back that of its parent.
+      item.error = PendingTable.UNDECIDED;
     } else if (item.outcome == Outcome.NOT_EMPTY
         && item.mayKeepDirectory
         // Entries that are not indexed yet may have tombstones.

@@ -427,6 +427,10 @@ final class SimulatedMember {
       List.copyOf(below(index, path).keySet()).forEach(this::publish);
     }
     if (!merged.isLiveDirectory() && !below(tree, path).isEmpty()) {
+      if (below(index, path).keySet().stream().anyMatch(this::isUndecided)) {
+        subscription(peer).undecided.add(path);
+        return false;
+      }
       if (receiveOnly
           || (rules.awaitsDeletionsOfChildren() && mayDeleteBelow(peer, offer))
           || (next != null && rejectJoinedEntries(path, peer))) {
@@ -459,11 +463,7 @@ final class SimulatedMember {
     return !indexed
         || mayLackTombstones()
         || !isOverdue(peer, offer)
-        || offers()
-            .anyMatch(
-                each ->
-                    each.row.path.startsWith(prefix)
-                        && (each.attempts < 5 || isUndecided(each.row.path)));
+        || offers().anyMatch(each -> each.attempts < 5 && each.row.path.startsWith(prefix));
   }
 
   /** Follows {@code Incoming.mayKeepDirectory}. */
