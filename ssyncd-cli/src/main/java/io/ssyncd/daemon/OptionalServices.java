@@ -14,7 +14,7 @@ import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.files.cluster.FileSetClusterService;
 import io.ssyncd.node.ClusterLink;
 import io.ssyncd.node.ClusterService;
-import io.ssyncd.node.service.UnconfiguredService;
+import io.ssyncd.node.internal.UnconfiguredService;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

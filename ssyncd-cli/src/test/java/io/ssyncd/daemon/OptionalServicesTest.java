@@ -7,7 +7,7 @@ import io.ssyncd.daemon.hooks.HookRunner;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.daemon.settings.internal.SettingsException;
 import io.ssyncd.daemon.settings.internal.SettingsFile;
-import io.ssyncd.node.service.UnconfiguredService;
+import io.ssyncd.node.internal.UnconfiguredService;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.file.Path;

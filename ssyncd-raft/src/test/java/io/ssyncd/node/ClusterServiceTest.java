@@ -3,8 +3,8 @@ package io.ssyncd.node;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.ssyncd.log.Outcome;
+import io.ssyncd.node.internal.UnconfiguredService;
 import io.ssyncd.node.runtime.VirtualTime;
-import io.ssyncd.node.service.UnconfiguredService;
 import io.ssyncd.session.Bytes;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;

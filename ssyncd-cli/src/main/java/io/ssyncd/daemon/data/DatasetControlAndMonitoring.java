@@ -72,7 +72,10 @@ public final class DatasetControlAndMonitoring implements OptionalServiceControl
   public static DatasetClusterService createServiceWithoutDatasets(
       Settings settings, ClusterLink link, HookRunner hooks) {
     return DatasetClusterService.withoutDatasets(
-        settings.node().log(), link, new HookBasedApplicationLifecycle(hooks));
+        settings.node().log(),
+        link,
+        DatasetDriverFactory::create,
+        new HookBasedApplicationLifecycle(hooks));
   }
 
   /**

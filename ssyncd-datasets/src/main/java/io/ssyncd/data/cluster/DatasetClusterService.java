@@ -8,7 +8,6 @@ import io.ssyncd.data.DatasetReplicationConfig;
 import io.ssyncd.data.DatasetStatus;
 import io.ssyncd.data.Datasets;
 import io.ssyncd.data.Generation;
-import io.ssyncd.data.disk.DatasetDriverFactory;
 import io.ssyncd.data.stream.DataPort;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.LogUnavailableException;
@@ -74,15 +73,14 @@ public final class DatasetClusterService implements ClusterService, Datasets {
    * it is never started, and opens no port.
    */
   public static DatasetClusterService withoutDatasets(
-      LogConfig logConfig, ClusterLink link, DatasetApplicationLifecycle applications) {
+      LogConfig logConfig,
+      ClusterLink link,
+      Function<Dataset, DatasetDriver> drivers,
+      DatasetApplicationLifecycle applications) {
     DatasetReplicationConfig none = DatasetReplicationConfig.NONE;
     DatasetClusterService service =
         new DatasetClusterService(
-            none,
-            logConfig,
-            new DataPort(none.port(), logConfig),
-            DatasetDriverFactory::create,
-            applications);
+            none, logConfig, new DataPort(none.port(), logConfig), drivers, applications);
     service.cluster = link;
     return service;
   }

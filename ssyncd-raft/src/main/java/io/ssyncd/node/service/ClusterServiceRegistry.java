@@ -11,6 +11,7 @@ import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.Proposer;
+import io.ssyncd.node.internal.UnconfiguredService;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.peer.OutvotedListener;
 import io.ssyncd.node.runtime.MemberRuntime;

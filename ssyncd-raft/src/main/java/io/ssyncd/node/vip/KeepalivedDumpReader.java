@@ -148,10 +148,10 @@ final class KeepalivedDumpReader implements KeepalivedDumpSource {
     return new KeepalivedDump(List.copyOf(instances), links, startupDelay);
   }
 
-  private static Duration ageOf(Path process) throws IOException {
+  private Duration ageOf(Path process) throws IOException {
     return ProcessStat.read(process)
         .orElseThrow(() -> new NoSuchFileException(process.toString()))
-        .ageAt(MemberRuntime.system().uptime());
+        .ageAt(runtime.uptime());
   }
 
   /**

@@ -1,4 +1,4 @@
-package io.ssyncd.node.service;
+package io.ssyncd.node.internal;
 
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
