@@ -331,15 +331,20 @@ class PoundSourceTest extends PoundFixture {
     awaitWithTimeout().until(() -> endpoint.link().mirror().size() == 50);
     endpoint.source().start(intake);
     awaitWithTimeout().until(() -> table.size() == 50);
+    // Both the start and the end of the first dump trigger a comparison. One that is still running
+    // would see the deletions below while that dump is current.
+    endpoint.source().stop();
     for (int i = 0; i < 50; i++) {
       pound.removeSilently(httpKey(0, 0, "gone" + i));
       table.apply(new Mutation.Delete(httpKey(0, 0, "gone" + i)));
       pound.put(session(0, 0, 0, "new" + i, 1));
     }
     pound.dropConnections();
+    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
+    awaitWithTimeout().until(() -> endpoint.link().status().connected());
+    endpoint.source().start(intake);
     awaitWithTimeout()
         .until(() -> table.atPosition(httpKey(0, 0, "new49")) != null && table.size() >= 50);
-    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 2);
     assertThat(endpoint.link().mirror().size()).isEqualTo(100);
     // One of the sessions missing from the dump still exists in Pound. Its next update must be
     // replicated at once, bypassing the refresh throttle.
@@ -471,6 +476,7 @@ class PoundSourceTest extends PoundFixture {
     // The source reconnects once, because another program's connection may have diverted the
     // events. It then stops retrying.
     awaitWithTimeout().until(() -> pound.requests.get() == 3);
+    awaitWithTimeout().until(() -> endpoint.link().status().connections() == 3);
     nowS.addAndGet(10_000);
     ((PoundSource) endpoint.source()).expire();
     ((PoundSource) endpoint.source()).tick();
