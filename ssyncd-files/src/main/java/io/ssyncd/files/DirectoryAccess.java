@@ -9,9 +9,17 @@ package io.ssyncd.files;
  */
 public record DirectoryAccess(
     String owner, String group, int mode, int denied, boolean restrictedHere) {
-  /** Returns whether this directory may grant a user a permission that {@code other} denies. */
+  /** Returns whether every user may list and enter it, so that its owner protects no file. */
+  public boolean isPublic() {
+    return (mode & 0055) == 0055 && denied == 0;
+  }
+
+  /**
+   * Returns whether this directory may grant a user a permission that {@code other} denies. A copy
+   * of a public directory may have any owner, such as its service or a deployment account.
+   */
   public boolean isMoreOpenThan(DirectoryAccess other) {
-    return (!owner.equals(other.owner) && !owner.equals("root"))
+    return (!owner.equals(other.owner) && !owner.equals("root") && !other.isPublic())
         || (mode & ~other.modeLimitFor(group, denied)) != 0;
   }
 

@@ -22,7 +22,8 @@ public final class TopRules {
   /**
    * One member's top directory.
    *
-   * @param changedMs when an operator last changed who may read it; 0 if no daemon has seen that
+   * @param changedMs when an operator last changed who may read it; 0 if no daemon has seen that.
+   *     It is negated if that change admitted any user, because only a restriction may spread.
    */
   public record Top(Content attributes, long changedMs, boolean hasFiles) {}
 
@@ -38,12 +39,9 @@ public final class TopRules {
     if (!isMoreOpen(own.attributes, peer.attributes)) {
       return Action.KEEP;
     }
-    // Two empty members that each admit other users would swap their attributes for ever.
-    boolean untouched =
-        own.changedMs == 0
-            && !own.hasFiles
-            && (peer.hasFiles || !isMoreOpen(peer.attributes, own.attributes));
-    if (untouched || peer.changedMs > own.changedMs) {
+    // An empty peer has no originals, and may have got its mode from a umask.
+    boolean untouched = own.changedMs == 0 && !own.hasFiles && peer.hasFiles;
+    if (untouched || peer.changedMs > Math.abs(own.changedMs)) {
       return Action.ADOPT;
     }
     return peer.hasFiles ? Action.REFUSE : Action.KEEP;

@@ -48,7 +48,8 @@ final class TopDirectory {
     known = now;
     long changedMs = store.locked(() -> store.index.get(Variable.TOP_CHANGED));
     if (before != null && (TopRules.isMoreOpen(before, now) || TopRules.isMoreOpen(now, before))) {
-      changedMs = Math.max(changedMs + 1, System.currentTimeMillis());
+      long nowMs = Math.max(Math.abs(changedMs) + 1, System.currentTimeMillis());
+      changedMs = TopRules.isMoreOpen(now, before) ? -nowMs : nowMs;
       set(Variable.TOP_CHANGED, store.receiveOnly ? 0 : changedMs);
     }
     return new Top(now, changedMs, hasFiles(root));

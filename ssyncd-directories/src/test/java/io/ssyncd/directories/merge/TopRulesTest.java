@@ -37,10 +37,11 @@ class TopRulesTest {
   @CsvSource({
     // case, then the group and mode, time of the change and files of this member and its peer
     "an empty member adopts,         www 755, 0, false, www 700, 0, true,  ADOPT",
-    "so does one with an empty peer, www 755, 0, false, www 700, 0, false, ADOPT",
+    "but not from an empty peer,     www 755, 0, false, www 700, 0, false, KEEP",
+    "an opening does not spread,     www 755, 0, true,  www 750, -2, true, REFUSE",
     "a later restriction spreads,    www 755, 1, true,  www 700, 2, true,  ADOPT",
     "a running site is not locked,   www 755, 0, true,  www 700, 0, true,  REFUSE",
-    "an opened directory stays open, www 755, 2, false, www 700, 1, true,  REFUSE",
+    "an opened directory stays open, www 755, -2, false, www 700, 1, true, REFUSE",
     "an empty peer exposes nothing,  www 755, 0, true,  www 700, 0, false, KEEP",
     "nothing opens a directory,      www 700, 0, false, www 755, 2, true,  KEEP",
     "empty members do not swap,      www 750, 0, false, ftp 750, 0, false, KEEP"

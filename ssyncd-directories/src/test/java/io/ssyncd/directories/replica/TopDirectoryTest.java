@@ -69,6 +69,19 @@ class TopDirectoryTest extends ClusterFixture {
   }
 
   @Test
+  void openingAStricterMemberStepByStepRestrictsNoOtherMember() throws Exception {
+    a.shell("chmod 700 .; echo scan > passport");
+    b.write("public", "x");
+    List.of(a, b).forEach(Member::start);
+    until(() -> b.status().peers().get(0).error().contains("mode 0700"));
+
+    a.shell("chmod 750 .");
+    until(() -> b.status().peers().get(0).error().contains("mode 0750"));
+
+    assertThat(mode(b)).isEqualTo(OPEN);
+  }
+
+  @Test
   void aReceiveOnlyMemberRestrictsNoOtherMember() throws Exception {
     cluster.receiveOnly = List.of("c");
     c.shell("chmod 700 .");

@@ -67,8 +67,8 @@ final class TopDirectory {
   }
 
   /**
-   * Takes the original's owner and group, and removes the permissions that it lacks. Entries of a
-   * local ACL for named users and groups are kept.
+   * Removes the permissions that the original lacks, and takes its owner and group unless it is
+   * public. Entries of a local ACL for named users and groups are kept.
    *
    * @throws IOException also if the owner or group cannot be set; the mode is still restricted
    */
@@ -78,7 +78,17 @@ final class TopDirectory {
       Path directory = open.path();
       try {
         removePermissions(directory, original.modeLimitFor(original.group(), before.denied()));
-        setOwner(directory, original);
+        if (!original.isPublic()) {
+          setOwner(directory, original);
+          boolean ownerLostAccess =
+              !before.owner().equals(original.owner()) && !before.owner().equals("root");
+          if (ownerLostAccess && !PosixAcls.hasAccessAcl(directory)) {
+            // The former owner may be a service that the original admits through its group.
+            int groupBits = original.modeLimitFor(original.group(), 0) & 0070;
+            PosixAcls.setDirectoryPermissions(
+                directory, FileStat.of(directory).permissions() | groupBits);
+          }
+        }
       } finally {
         DirectoryAccess now = readFromDisk(directory);
         removePermissions(directory, original.modeLimitFor(now.group(), now.denied()));

@@ -43,6 +43,9 @@ class TopDirectoryTest {
     "chgrp daemon . && chmod 710 ., true, root:daemon 0710",
     "chgrp daemon . && chmod 750 ., chmod 750 ., root:daemon 0750",
     "chgrp daemon ., true, root:root 0755",
+    "true, chown daemon:daemon . && chmod 750 ., daemon:daemon 0750",
+    "true, chgrp daemon . && chmod 770 ., root:daemon 0750",
+    "chgrp daemon . && chmod 750 ., chown daemon . && chmod 700 ., root:daemon 0750",
     "chmod 700 ., chown daemon . && chmod 700 ., root:root 0700",
     "chown daemon . && chmod 700 ., true, daemon:root 0700",
     "chmod 700 . && setfacl -m u:daemon:rx ., true, root:root 0700",
@@ -50,8 +53,8 @@ class TopDirectoryTest {
     "setfacl -m u:daemon:- ., setfacl -m u:daemon:- ., root:root 0755 with an ACL",
     "chmod 700 ., setfacl -m u:daemon:- ., root:root 0700",
   })
-  void copyIsNeverMoreOpenAndGainsNoPermission(String onOriginal, String onCopy, String expected)
-      throws Exception {
+  void copyIsNeverMoreOpenAndKeepsItsServiceAdmitted(
+      String onOriginal, String onCopy, String expected) throws Exception {
     DirectoryAccess original = create("original", onOriginal).read();
     TopDirectory copy = create("copy", onCopy);
     if (copy.read().isMoreOpenThan(original)) {
