@@ -215,7 +215,6 @@ final class CodingRules {
           entry("ClusterMember.<init>", PUBLIC_API),
           entry("SessionTable.<init>", PUBLIC_API + " No thread blocks under the table's lock."),
           entry("SessionTable.apply", PUBLIC_API),
-          entry("ClearOrPurgeWatermark.encodeAsNewRequestId", PUBLIC_API),
           entry("ReadIsolation.<init>", "No thread blocks under its lock."),
           entry("Histories", "It reads the files of a real log, and its API takes no runtime."),
           entry("SipHash.withRandomKey", "The key protects every hash table of the process."),
