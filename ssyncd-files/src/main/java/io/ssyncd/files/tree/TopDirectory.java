@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * Reads and restricts the permissions of a file set's top directory. Not thread-safe.
  *
  * <p>{@code .ssyncd/top} holds the last known permissions, so that a restriction is also noticed
- * after a restart. It lies inside the directory, because a directory that was created anew with a
+ * after a restart. It lies inside the directory, because a directory that was recreated with a
  * strict umask must not count as restricted. It has one line for each component of {@link
  * DirectoryAccess}, with octal numbers.
  */
