@@ -21,8 +21,6 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.Condition;
-import java.util.concurrent.locks.ReentrantLock;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -56,8 +54,7 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
   private volatile HookConfig config;
   private final String node;
   private final String cluster;
-  private final ReentrantLock lock = new ReentrantLock();
-  private final Condition queueChanged = lock.newCondition();
+  // The monitor of this object guards the queue, the counters and the state below.
   private final Deque<QueuedHook> queue = new ArrayDeque<>();
   private final SortedMap<HookEvent, String> failures = new TreeMap<>();
   private final SortedMap<HookEventAndResult, Long> counts = new TreeMap<>();
@@ -103,29 +100,19 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
   }
 
   /** Runs that are already queued keep their old commands. */
-  public void reconfigure(HookConfig next) {
-    lock.lock();
-    try {
-      config = next;
-      failures.keySet().retainAll(next.commands().keySet());
-    } finally {
-      lock.unlock();
-    }
+  public synchronized void reconfigure(HookConfig next) {
+    config = next;
+    failures.keySet().retainAll(next.commands().keySet());
   }
 
   @Override
-  public void changed(NodeChange change) {
+  public synchronized void changed(NodeChange change) {
     HookEvent event = HookEvent.forNodeChange(change);
-    lock.lock();
-    try {
-      lastChange = change;
-      Map<String, String> variables = buildEnvironment(event, change);
-      enqueueHook(event, variables);
-      enqueueHook(HookEvent.ANY, variables);
-      queueChanged.signalAll();
-    } finally {
-      lock.unlock();
-    }
+    lastChange = change;
+    Map<String, String> variables = buildEnvironment(event, change);
+    enqueueHook(event, variables);
+    enqueueHook(HookEvent.ANY, variables);
+    notifyAll();
   }
 
   /**
@@ -133,17 +120,12 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
    * dataset. Does nothing if this member has stepped down as leader, because the applications must
    * then stay stopped.
    */
-  public void onDatasetBecameWritable(String datasetName) {
-    lock.lock();
-    try {
-      if (lastChange != null && isLeaderAfterChange(lastChange)) {
-        Map<String, String> variables = buildEnvironment(HookEvent.DATA_LIVE, lastChange);
-        variables.put("SET", datasetName);
-        enqueueHook(HookEvent.DATA_LIVE, variables);
-        queueChanged.signalAll();
-      }
-    } finally {
-      lock.unlock();
+  public synchronized void onDatasetBecameWritable(String datasetName) {
+    if (lastChange != null && isLeaderAfterChange(lastChange)) {
+      Map<String, String> variables = buildEnvironment(HookEvent.DATA_LIVE, lastChange);
+      variables.put("SET", datasetName);
+      enqueueHook(HookEvent.DATA_LIVE, variables);
+      notifyAll();
     }
   }
 
@@ -151,15 +133,8 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
    * Returns true if all hooks have finished and this member is not the leader. The member's role is
    * taken from the last state change reported to this runner.
    */
-  public boolean isIdleAndNotLeader() {
-    lock.lock();
-    try {
-      return (lastChange == null || !isLeaderAfterChange(lastChange))
-          && queue.isEmpty()
-          && !running;
-    } finally {
-      lock.unlock();
-    }
+  public synchronized boolean isIdleAndNotLeader() {
+    return (lastChange == null || !isLeaderAfterChange(lastChange)) && queue.isEmpty() && !running;
   }
 
   private static boolean isLeaderAfterChange(NodeChange change) {
@@ -226,20 +201,19 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
    * Blocks until a hook run is queued. Returns null when the runner is closing and the queue is
    * empty.
    */
-  private @Nullable QueuedHook awaitNextQueuedHook() throws InterruptedException {
-    lock.lockInterruptibly();
-    try {
-      while (queue.isEmpty()) {
-        if (closing) {
-          return null;
-        }
-        queueChanged.await();
-      }
-      running = true;
-      return queue.removeFirst();
-    } finally {
-      lock.unlock();
+  private synchronized @Nullable QueuedHook awaitNextQueuedHook() throws InterruptedException {
+    if (Thread.interrupted()) {
+      // The grace period has ended, so no further hook may start.
+      throw new InterruptedException();
     }
+    while (queue.isEmpty()) {
+      if (closing) {
+        return null;
+      }
+      wait();
+    }
+    running = true;
+    return queue.removeFirst();
   }
 
   private void logAndCountHookResult(QueuedHook hook, ProgramRun.End outcome) {
@@ -256,8 +230,7 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
     } else {
       log.warn("Hook {} ({}) failed: {}", name, hook.command().get(0), outcome.text());
     }
-    lock.lock();
-    try {
+    synchronized (this) {
       running = false;
       incrementHookRunCount(
           hook.event(), outcome.result().name().toLowerCase(Locale.ROOT).replace('_', '-'));
@@ -268,8 +241,6 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
             hook.event(),
             "hooks." + name + " (" + hook.command().get(0) + "): " + outcome.describeFailure());
       }
-    } finally {
-      lock.unlock();
     }
   }
 
@@ -278,46 +249,31 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
   }
 
   /** Returns the number of hook runs since the daemon started, by event and result. */
-  public SortedMap<HookEventAndResult, Long> runCountsByEventAndResult() {
-    lock.lock();
-    try {
-      return new TreeMap<>(counts);
-    } finally {
-      lock.unlock();
-    }
+  public synchronized SortedMap<HookEventAndResult, Long> runCountsByEventAndResult() {
+    return new TreeMap<>(counts);
   }
 
   @Override
-  public List<Warning> warnings() {
-    lock.lock();
-    try {
-      List<Warning> all = new ArrayList<>();
-      failures.values().forEach(text -> all.add(HostWarning.HOOK_FAILED.createWarning(text)));
-      Long last = skippedNanos;
-      if (last != null && System.nanoTime() - last < SKIP_WARNING_DURATION.toNanos()) {
-        all.add(
-            HostWarning.HOOK_SKIPPED.createWarning(
-                skipped
-                    + " hook runs were skipped, because the queue already held "
-                    + MAX_QUEUED_RUNS
-                    + " runs. Make the hooks faster, or lower hooks.timeout."));
-      }
-      return all;
-    } finally {
-      lock.unlock();
+  public synchronized List<Warning> warnings() {
+    List<Warning> all = new ArrayList<>();
+    failures.values().forEach(text -> all.add(HostWarning.HOOK_FAILED.createWarning(text)));
+    Long last = skippedNanos;
+    if (last != null && System.nanoTime() - last < SKIP_WARNING_DURATION.toNanos()) {
+      all.add(
+          HostWarning.HOOK_SKIPPED.createWarning(
+              skipped
+                  + " hook runs were skipped, because the queue already held "
+                  + MAX_QUEUED_RUNS
+                  + " runs. Make the hooks faster, or lower hooks.timeout."));
     }
+    return all;
   }
 
   @Override
-  public List<NodeStatus.QueueStatus> queues() {
-    lock.lock();
-    try {
-      return config.commands().isEmpty()
-          ? List.of()
-          : List.of(new NodeStatus.QueueStatus("hooks", queue.size(), MAX_QUEUED_RUNS, skipped));
-    } finally {
-      lock.unlock();
-    }
+  public synchronized List<NodeStatus.QueueStatus> queues() {
+    return config.commands().isEmpty()
+        ? List.of()
+        : List.of(new NodeStatus.QueueStatus("hooks", queue.size(), MAX_QUEUED_RUNS, skipped));
   }
 
   /**
@@ -326,12 +282,9 @@ public final class HookRunner implements NodeChangeListener, StatusPart, AutoClo
    */
   @Override
   public void close() {
-    lock.lock();
-    try {
+    synchronized (this) {
       closing = true;
-      queueChanged.signalAll();
-    } finally {
-      lock.unlock();
+      notifyAll();
     }
     try {
       thread.join(SHUTDOWN_GRACE_PERIOD.toMillis());
