@@ -115,8 +115,11 @@ final class DaemonCdsTrainingRun {
     Settings settings = SettingsFile.read(file);
     Main.printCheckResult(settings, file);
     daemons.add(
-        DaemonRunner.forCdsTrainingRun(
-            settings, FilePermissionMonitor.forDaemon(settings, file), this::onNodeChange));
+        new DaemonRunner(
+            settings,
+            FilePermissionMonitor.forDaemon(settings, file),
+            /* setsProcessName= */ false,
+            this::onNodeChange));
   }
 
   private static int runDaemon(DaemonRunner daemon) {

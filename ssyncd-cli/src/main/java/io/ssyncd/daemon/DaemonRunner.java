@@ -44,6 +44,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -65,27 +66,15 @@ final class DaemonRunner {
   private @Nullable MetricsServer metrics;
 
   /**
-   * Creates the daemon without starting it. Once running, the daemon renames its process to
-   * "ssyncd", so that keepalived and scripts can detect it.
+   * Creates the daemon without starting it.
    *
-   * @param permissionMonitor reports unsafe file permissions as warnings in this member's status
-   */
-  static DaemonRunner create(Settings settings, FilePermissionMonitor permissionMonitor) {
-    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ true, change -> {});
-  }
-
-  /**
-   * Creates a daemon for {@link DaemonCdsTrainingRun}. It does not rename its process to "ssyncd",
-   * because keepalived would mistake a process with that name for the real daemon.
-   *
+   * @param files reports unsafe file permissions as warnings in this member's status
+   * @param setsProcessName whether the running daemon renames its process to "ssyncd", so that
+   *     keepalived and scripts can detect it. {@link DaemonCdsTrainingRun} must not, because
+   *     keepalived would mistake a process with that name for the real daemon.
    * @param observer receives the member's state changes
    */
-  static DaemonRunner forCdsTrainingRun(
-      Settings settings, FilePermissionMonitor permissionMonitor, NodeChangeListener observer) {
-    return new DaemonRunner(settings, permissionMonitor, /* setsProcessName= */ false, observer);
-  }
-
-  private DaemonRunner(
+  DaemonRunner(
       Settings settings,
       FilePermissionMonitor files,
       boolean setsProcessName,
@@ -147,8 +136,8 @@ final class DaemonRunner {
     Process markerProcess = null;
     ConfigurationMonitor configuration = new ConfigurationMonitor(files.configFile(), settings);
     ReloadHandler reload =
-        new ReloadHandler(files.configFile(), settings, this::replaceSettings)
-            .afterEachAttempt(configuration::onReload);
+        new ReloadHandler(
+            files.configFile(), settings, this::replaceSettings, configuration::onReload);
     try (configuration;
         HookRunner hooks = startHooks();
         OptionalServices optionalServices = new OptionalServices(settings, hooks);
@@ -183,19 +172,20 @@ final class DaemonRunner {
         markerProcess =
             ProcessRenamer.startHelperProcessForKeepalived(System.getProperty("os.version"), link);
       }
+      Supplier<@Nullable MetricsServer> metricsStarter =
+          () -> startMetricsServer(node, hooks, legacy, optionalServices);
       reload
           .registerComponent(Reload.HOOKS, (next, changed) -> hooks.reconfigure(next.hooks()))
           .registerComponent(
               Reload.CONTROL_SOCKET, (next, changed) -> control.reconfigure(next.control()))
           .registerComponent(
-              Reload.METRICS,
-              (next, changed) -> restartMetricsServer(node, hooks, legacy, optionalServices))
+              Reload.METRICS, (next, changed) -> restartMetricsServer(metricsStarter))
           .registerComponent(
               Reload.REPLICATION,
               (next, changed) ->
                   node.exchange(next.node(), next.kinds(), new ReconnectOnReloadPolicy(changed)));
       synchronized (this) {
-        metrics = startMetricsServer(node, hooks, legacy, optionalServices);
+        metrics = metricsStarter.get();
       }
       control.start();
       legacy.start();
@@ -347,14 +337,10 @@ final class DaemonRunner {
     return new HookRunner(settings.hooks(), log.member(), log.cluster()).start();
   }
 
-  private synchronized void restartMetricsServer(
-      SyncNode node,
-      HookRunner hooks,
-      LegacyCompatibilityServices legacy,
-      OptionalServices optionalServices)
+  private synchronized void restartMetricsServer(Supplier<@Nullable MetricsServer> metricsStarter)
       throws IOException {
     closeMetrics();
-    metrics = startMetricsServer(node, hooks, legacy, optionalServices);
+    metrics = metricsStarter.get();
     if (metrics == null && settings.metrics().isPresent()) {
       throw new IOException(
           "the metrics server cannot listen on the address in metrics.listen; see the daemon's"

@@ -335,7 +335,7 @@ public final class Main implements Callable<Integer> {
     }
     SmallHeapTrimmer.start();
     try {
-      return DaemonRunner.create(settings, files).run();
+      return new DaemonRunner(settings, files, /* setsProcessName= */ true, change -> {}).run();
     } catch (IOException | LogRefusedException | IllegalArgumentException e) {
       return reportStartFailure(
           isTransientStartupFailure(e)

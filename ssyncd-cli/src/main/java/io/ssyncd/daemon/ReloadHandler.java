@@ -48,7 +48,7 @@ final class ReloadHandler implements ControlHandler {
   private final SortedSet<String> failedKeys = new TreeSet<>();
 
   private final Consumer<Settings> settingsListener;
-  private Runnable attemptListener = () -> {};
+  private final Runnable attemptListener;
 
   /** A component that can apply configuration changes while the daemon runs. */
   interface Reloadable {
@@ -67,10 +67,16 @@ final class ReloadHandler implements ControlHandler {
    * @param settings the settings at startup
    * @param settingsListener receives the complete new settings on a reload, before they are passed
    *     to the components registered with {@link #registerComponent}
+   * @param attemptListener runs before each response, whether the file was accepted or rejected
    */
-  ReloadHandler(@Nullable Path file, Settings settings, Consumer<Settings> settingsListener) {
+  ReloadHandler(
+      @Nullable Path file,
+      Settings settings,
+      Consumer<Settings> settingsListener,
+      Runnable attemptListener) {
     this.file = file;
     this.settingsListener = settingsListener;
+    this.attemptListener = attemptListener;
     this.appliedValues = new TreeMap<>(settings.values());
   }
 
@@ -83,12 +89,6 @@ final class ReloadHandler implements ControlHandler {
   ReloadHandler registerComponent(Reload rule, String keyPrefix, Reloadable component) {
     components.put(
         key -> key.startsWith(keyPrefix) && SettingCatalog.reloadRule(key) == rule, component);
-    return this;
-  }
-
-  /** Sets the task that runs before each response, whether the file was accepted or rejected. */
-  ReloadHandler afterEachAttempt(Runnable listener) {
-    attemptListener = listener;
     return this;
   }
 
@@ -140,7 +140,8 @@ final class ReloadHandler implements ControlHandler {
             restart.removeAll(matchingKeys);
           }
         });
-    appliedKeys.forEach(key -> rememberAppliedConfigValue(key, next.values().get(key)));
+    // A null result removes a key that the file no longer has.
+    appliedKeys.forEach(key -> appliedValues.compute(key, (same, old) -> next.values().get(key)));
     failedKeys.removeAll(appliedKeys);
     log.info(
         "Reloaded {}. Settings applied: {}. Settings that need a restart: {}.",
@@ -168,13 +169,5 @@ final class ReloadHandler implements ControlHandler {
     changed.removeIf(key -> Objects.equals(appliedValues.get(key), newValues.get(key)));
     changed.addAll(failedKeys);
     return changed;
-  }
-
-  private void rememberAppliedConfigValue(String key, @Nullable String value) {
-    if (value == null) {
-      appliedValues.remove(key);
-    } else {
-      appliedValues.put(key, value);
-    }
   }
 }

@@ -45,7 +45,7 @@ public class ReloadHandlerTest {
     file = dir.resolve("ssyncd.conf");
     write("hooks.timeout = 5 s");
     handler =
-        new ReloadHandler(file, SettingsFile.read(file), read::add)
+        new ReloadHandler(file, SettingsFile.read(file), read::add, () -> {})
             .registerComponent(Reload.HOOKS, (next, changed) -> hooks.addAll(changed))
             .registerComponent(
                 Reload.METRICS,
@@ -97,7 +97,7 @@ public class ReloadHandlerTest {
   void appliesOnlyTheReloadableKeysOfAFileSetThatExistedAtStartup() throws Exception {
     write("files.sets.a { path = /srv/a }");
     handler =
-        new ReloadHandler(file, SettingsFile.read(file), read::add)
+        new ReloadHandler(file, SettingsFile.read(file), read::add, () -> {})
             .registerComponent(Reload.FILE_SET, "files.sets.a.", (next, changed) -> {});
     write("files.sets { a { path = /srv/other, keep = 3 }, ab { path = /srv/ab } }");
     RecordedReloadReply response = reload();
