@@ -61,7 +61,7 @@ final class TlsCommand implements Callable<Integer> {
       mixinStandardHelpOptions = true,
       sortOptions = false,
       description = "Creates a CA for a cluster and a certificate for each member.")
-  static final class InitSubcommand implements Callable<Integer> {
+  static final class InitSubcommand extends IssuingSubcommand {
     @Option(
         names = "--cluster",
         required = true,
@@ -93,20 +93,13 @@ final class TlsCommand implements Callable<Integer> {
             "Days for which the members' certificates are valid (default: ${DEFAULT-VALUE}).")
     private int days;
 
-    @Spec private @Nullable CommandSpec spec;
-
     @Override
-    public Integer call() {
-      CommandLine line = Objects.requireNonNull(spec).commandLine();
-      Set<String> names = validateNames(line, members);
-      validateNames(line, List.of(cluster));
-      return runAndMapIoErrorToExitCode(
-          line,
-          () -> {
-            printProgress(line, "Creating the CA of cluster " + cluster + ".");
-            issueCertificates(line, Authority.create(dir, cluster), names, days, dir);
-            printSetupInstructions(line.getOut(), dir, names);
-          });
+    void run(PrintWriter output) throws IOException {
+      Set<String> names = validateNames(members);
+      validateNames(List.of(cluster));
+      printProgress("Creating the CA of cluster " + cluster + ".");
+      issueCertificates(Authority.create(dir, cluster), names, days, dir);
+      printSetupInstructions(output, dir, names);
     }
   }
 
@@ -119,7 +112,7 @@ final class TlsCommand implements Callable<Integer> {
       mixinStandardHelpOptions = true,
       sortOptions = false,
       description = "Creates a certificate for a new member, or renews a member's certificate.")
-  static final class MemberSubcommand implements Callable<Integer> {
+  static final class MemberSubcommand extends IssuingSubcommand {
     @Parameters(
         paramLabel = "NAME",
         arity = "1..*",
@@ -147,80 +140,67 @@ final class TlsCommand implements Callable<Integer> {
         description = "Days for which the certificate is valid (default: ${DEFAULT-VALUE}).")
     private int days;
 
-    @Spec private @Nullable CommandSpec spec;
+    @Override
+    void run(PrintWriter output) throws IOException {
+      Path to = out == null ? dir : out;
+      Set<String> names = validateNames(members);
+      issueCertificates(Authority.open(dir), names, days, to);
+      output.println("Created in " + to.toAbsolutePath() + ":");
+      printWhereToCopyMemberCertificates(output, names);
+      output.println("A running daemon loads replaced certificate files automatically.");
+    }
+  }
+
+  /** A subcommand that issues certificates, and reports an I/O error with an exit code. */
+  private abstract static class IssuingSubcommand implements Callable<Integer> {
+    @Spec private CommandSpec spec = CommandSpec.create();
+
+    abstract void run(PrintWriter output) throws IOException;
 
     @Override
     public Integer call() {
-      CommandLine line = Objects.requireNonNull(spec).commandLine();
-      Path to = out == null ? dir : out;
-      Set<String> names = validateNames(line, members);
-      return runAndMapIoErrorToExitCode(
-          line,
-          () -> {
-            issueCertificates(line, Authority.open(dir), names, days, to);
-            line.getOut().println("Created in " + to.toAbsolutePath() + ":");
-            printWhereToCopyMemberCertificates(line.getOut(), names);
-            line.getOut()
-                .println("A running daemon loads replaced certificate files automatically.");
-          });
-    }
-  }
-
-  private static void issueCertificates(
-      CommandLine commandLine,
-      Authority authority,
-      Set<String> members,
-      int validityDays,
-      Path directory)
-      throws IOException {
-    int number = 0;
-    for (String member : members) {
-      number++;
-      printProgress(
-          commandLine,
-          "Creating the key and certificate of "
-              + member
-              + " ("
-              + number
-              + " of "
-              + members.size()
-              + ").");
-      authority.issue(member, validityDays, directory);
-    }
-  }
-
-  /** Prints a progress line and flushes it, because the following key generation takes seconds. */
-  private static void printProgress(CommandLine commandLine, String step) {
-    commandLine.getErr().println(step);
-    commandLine.getErr().flush();
-  }
-
-  private interface CertificateOperation {
-    void run() throws IOException;
-  }
-
-  private static int runAndMapIoErrorToExitCode(
-      CommandLine commandLine, CertificateOperation work) {
-    try {
-      work.run();
-      return ExitCode.OK;
-    } catch (IOException e) {
-      commandLine.getErr().println(e.getMessage());
-      return ExitCode.REFUSED;
-    }
-  }
-
-  private static Set<String> validateNames(CommandLine commandLine, List<String> names) {
-    for (String each : names) {
-      if (!SettingsFile.isValidClusterOrMemberName(each)) {
-        throw new CommandLine.ParameterException(
-            commandLine,
-            "\""
-                + each
-                + "\" is not a valid name. Use up to 63 letters, digits, dots and hyphens.");
+      try {
+        run(spec.commandLine().getOut());
+        return ExitCode.OK;
+      } catch (IOException e) {
+        spec.commandLine().getErr().println(e.getMessage());
+        return ExitCode.REFUSED;
       }
     }
-    return new LinkedHashSet<>(names);
+
+    void issueCertificates(
+        Authority authority, Set<String> members, int validityDays, Path directory)
+        throws IOException {
+      int number = 0;
+      for (String member : members) {
+        number++;
+        printProgress(
+            "Creating the key and certificate of %s (%s of %s)."
+                .formatted(member, number, members.size()));
+        authority.issue(member, validityDays, directory);
+      }
+    }
+
+    /**
+     * Prints a progress line and flushes it, because the following key generation takes seconds.
+     */
+    void printProgress(String step) {
+      spec.commandLine().getErr().println(step);
+      spec.commandLine().getErr().flush();
+    }
+
+    Set<String> validateNames(List<String> names) {
+      for (String each : names) {
+        if (!SettingsFile.isValidClusterOrMemberName(each)) {
+          throw new CommandLine.ParameterException(
+              spec.commandLine(),
+              "\""
+                  + each
+                  + "\" is not a valid name. Use up to 63 letters, digits, dots and hyphens.");
+        }
+      }
+      return new LinkedHashSet<>(names);
+    }
   }
 
   private static void printSetupInstructions(
