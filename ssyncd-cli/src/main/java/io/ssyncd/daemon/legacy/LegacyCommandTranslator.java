@@ -15,7 +15,6 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -48,24 +47,9 @@ public final class LegacyCommandTranslator {
     this.maxBytes = maxBytes;
   }
 
-  /**
-   * A response to the legacy C++ ssyncdctl. The total size of all such responses in memory is
-   * limited, and closing a response frees its share of that limit.
-   */
-  interface LegacyResponse extends AutoCloseable {
-    /**
-     * Returns the bytes to send. There is no terminator, because the legacy protocol ends a
-     * response by closing the connection.
-     */
-    byte[] bytes();
-
-    @Override
-    void close();
-  }
-
   /** The caller must close the response after sending it. */
   LegacyResponse execute(LegacyControlRequest request) throws IOException {
-    ResponseBuffer text = new ResponseBuffer();
+    LegacyResponse text = new LegacyResponse();
     try {
       executeWriteCommand(request, text);
     } catch (IOException | RuntimeException e) {
@@ -75,121 +59,107 @@ public final class LegacyCommandTranslator {
     return text;
   }
 
-  private void executeWriteCommand(LegacyControlRequest request, ResponseBuffer response)
+  private void executeWriteCommand(LegacyControlRequest request, LegacyResponse response)
       throws IOException {
     String name = request.farmOrTableName();
     switch (request.command()) {
       case START_HTTP -> {
-        InMemoryControlResponse reply =
-            dispatchAndCaptureReply(newRequestForRecordKind("start", "http", name), item -> {});
+        InMemoryControlResponse reply = dispatch(newRequest("start", "http").put("scope", name));
         response.appendText(
             reply.wasReplicationPreviouslyOff() ? "starting http sync service\n" : "");
         response.appendText(
             reply.isSuccess() ? "http farm added" : "error adding http farm listener");
       }
       case STOP_HTTP -> {
-        InMemoryControlResponse reply =
-            dispatchAndCaptureReply(newRequestForRecordKind("stop", "http", name), item -> {});
+        InMemoryControlResponse reply = dispatch(newRequest("stop", "http").put("scope", name));
         response.appendText(
             reply.wasReplicationPreviouslyOff()
                 ? "http sync service not running\n"
                 : "http farm removed");
       }
       case START_RECENT -> {
-        InMemoryControlResponse reply =
-            dispatchAndCaptureReply(newRequestForRecordKind("start", "recent", null), item -> {});
+        InMemoryControlResponse reply = dispatch(newRequest("start", "recent"));
         response.appendText(
             reply.wasReplicationPreviouslyOff() || !reply.isSuccess()
                 ? ""
                 : "recent sync service is already running");
       }
       case STOP_RECENT -> {
-        InMemoryControlResponse reply =
-            dispatchAndCaptureReply(newRequestForRecordKind("stop", "recent", null), item -> {});
+        InMemoryControlResponse reply = dispatch(newRequest("stop", "recent"));
         response.appendText(
             reply.wasReplicationPreviouslyOff()
                 ? "recent sync service not running\n"
                 : "stopping recent sync service\n");
       }
-      case SHOW_HTTP ->
-          dispatchAndCaptureReply(
-              newRequestForRecordKind("show", "http", null), response.listing::writeSession);
+      case SHOW_HTTP -> dispatch(newRequest("show", "http"), response.listing::writeSession);
       case SHOW_RECENT ->
-          dispatchAndCaptureReply(
-              newRequestForRecordKind("show", "recent", null),
-              response.listing::writeXtRecentEntry);
-      case COUNT_HTTP ->
-          dispatchAndCaptureReply(
-              newRequestForRecordKind("count", "http", null), response.listing::writeRecordCount);
+          dispatch(newRequest("show", "recent"), response.listing::writeXtRecentEntry);
+      case COUNT_HTTP -> dispatch(newRequest("count", "http"), response.listing::writeRecordCount);
       case COUNT_RECENT ->
-          dispatchAndCaptureReply(
-              newRequestForRecordKind("count", "recent", null), response.listing::writeRecordCount);
-      case CLEAR_HTTP ->
-          dispatchAndCaptureReply(newRequestForRecordKind("clear", "http", null), item -> {});
-      case CLEAR_RECENT ->
-          dispatchAndCaptureReply(newRequestForRecordKind("clear", "recent", null), item -> {});
+          dispatch(newRequest("count", "recent"), response.listing::writeRecordCount);
+      case CLEAR_HTTP -> dispatch(newRequest("clear", "http"));
+      case CLEAR_RECENT -> dispatch(newRequest("clear", "recent"));
       case CLEAR_TABLE ->
           response.appendText(
               runXtRecentTableCommand(
-                  newRequestForRecordKind("clear", "recent", name), "cleared", "clearing"));
+                  newRequest("clear", "recent").put("scope", name), "cleared", "clearing"));
       case WRITE_TABLE ->
           response.appendText(
-              runXtRecentTableCommand(buildWriteRequest("recent", name), "written", "writing"));
+              runXtRecentTableCommand(
+                  buildWriteRequest("recent").put("scope", name), "written", "writing"));
       case WRITE_HTTP ->
           response.appendText(
-              dispatchAndCaptureReply(buildWriteRequest("http", null), item -> {}).isSuccess()
+              dispatch(buildWriteRequest("http")).isSuccess()
                   ? "http session data written correclty"
                   : "error writing http session data");
       case WRITE_RECENT ->
           response.appendText(
               "writing data"
-                  + (dispatchAndCaptureReply(buildWriteRequest("recent", null), item -> {})
-                          .isSuccess()
+                  + (dispatch(buildWriteRequest("recent")).isSuccess()
                       ? "recent data written correclty"
                       : "error writing recent data"));
       case MODE -> {
-        JsonNode result = dispatchAndCaptureReply(newControlRequest("mode"), item -> {}).result();
+        JsonNode result = dispatch(newRequest("mode")).result;
         String mode = ResponseJson.read(result, ShowModeResponse.class).mode();
         response.appendText(mode.isEmpty() ? "error" : mode);
       }
-      case SWITCH_MASTER ->
-          dispatchAndCaptureReply(newControlRequest("switch").put("to", "master"), item -> {});
-      case SWITCH_BACKUP ->
-          dispatchAndCaptureReply(newControlRequest("switch").put("to", "backup"), item -> {});
-      case QUIT -> dispatchAndCaptureReply(newControlRequest("quit"), item -> {});
+      case SWITCH_MASTER -> dispatch(newRequest("switch").put("to", "master"));
+      case SWITCH_BACKUP -> dispatch(newRequest("switch").put("to", "backup"));
+      case QUIT -> dispatch(newRequest("quit"));
       case UNKNOWN -> response.appendText("Command no found\n");
     }
   }
 
   private String runXtRecentTableCommand(ObjectNode request, String successVerb, String failureVerb)
       throws IOException {
-    InMemoryControlResponse reply = dispatchAndCaptureReply(request, item -> {});
+    InMemoryControlResponse reply = dispatch(request);
     if (reply.isSuccess()) {
       return "table " + successVerb + " correclty";
     }
-    boolean unknown =
-        reply.exitCode() == ExitCode.REFUSED && reply.result().path("scopes").isEmpty();
+    boolean unknown = reply.exit == ExitCode.REFUSED && reply.result.path("scopes").isEmpty();
     return unknown ? "table doesn't exist" : "error " + failureVerb + " table";
   }
 
-  private static ObjectNode newControlRequest(String verb) {
+  private static ObjectNode newRequest(String verb) {
     return JsonNodeFactory.instance.objectNode().put("verb", verb);
   }
 
-  private static ObjectNode newRequestForRecordKind(
-      String verb, String kind, @Nullable String farmOrTable) {
-    ObjectNode request = newControlRequest(verb).put("kind", kind);
-    return farmOrTable == null ? request : request.put("scope", farmOrTable);
+  private static ObjectNode newRequest(String verb, String kind) {
+    return newRequest(verb).put("kind", kind);
   }
 
-  private static ObjectNode buildWriteRequest(String recordKind, @Nullable String farmOrTable) {
-    ObjectNode request = newControlRequest("write");
+  private static ObjectNode buildWriteRequest(String recordKind) {
+    ObjectNode request = newRequest("write");
     request.putArray("kinds").add(recordKind);
-    return farmOrTable == null ? request : request.put("scope", farmOrTable);
+    return request;
   }
 
-  private InMemoryControlResponse dispatchAndCaptureReply(
-      ObjectNode request, Consumer<JsonNode> itemConsumer) throws IOException {
+  private InMemoryControlResponse dispatch(ObjectNode request) throws IOException {
+    return dispatch(request, item -> {});
+  }
+
+  private InMemoryControlResponse dispatch(ObjectNode request, Consumer<JsonNode> itemConsumer)
+      throws IOException {
     InMemoryControlResponse reply = new InMemoryControlResponse(itemConsumer);
     dispatcher.dispatch(request, reply);
     return reply;
@@ -206,14 +176,6 @@ public final class LegacyCommandTranslator {
 
     boolean isSuccess() {
       return exit == ExitCode.OK;
-    }
-
-    int exitCode() {
-      return exit;
-    }
-
-    JsonNode result() {
-      return result;
     }
 
     /**
@@ -245,8 +207,12 @@ public final class LegacyCommandTranslator {
     }
   }
 
-  /** Accumulates a response as bytes, because session keys need not be valid text. */
-  private final class ResponseBuffer implements LegacyResponse {
+  /**
+   * A response to the legacy C++ ssyncdctl. The total size of all such responses in memory is
+   * limited, and closing a response frees its share of that limit. It consists of bytes, because
+   * session keys need not be valid text.
+   */
+  final class LegacyResponse implements AutoCloseable {
     private final ByteArrayOutputStream out = new ByteArrayOutputStream();
     private final LegacyListingWriter listing = new LegacyListingWriter(this::appendBytes);
     private long reservedBytes;
@@ -272,8 +238,11 @@ public final class LegacyCommandTranslator {
       }
     }
 
-    @Override
-    public byte[] bytes() {
+    /**
+     * Returns the bytes to send. There is no terminator, because the legacy protocol ends a
+     * response by closing the connection.
+     */
+    byte[] bytes() {
       return out.toByteArray();
     }
 

@@ -207,9 +207,17 @@ public final class LegacyCompatibilityServices
   }
 
   private static Optional<FarmConfig> loadFarmConfig(PoundEndpoints pound, String name) {
-    return farmConfigPath(pound, name)
-        .filter(Files::exists)
-        .flatMap(file -> readFarmConfig(file, name));
+    Optional<Path> file = farmConfigPath(pound, name).filter(Files::exists);
+    try {
+      return file.isPresent() ? Optional.of(FarmConfig.read(file.get(), name)) : Optional.empty();
+    } catch (FarmConfigException e) {
+      log.warn(
+          "The import cannot read {}, the configuration of farm {}: {}",
+          file.orElseThrow(),
+          name,
+          e.getMessage());
+      return Optional.empty();
+    }
   }
 
   /**
@@ -225,19 +233,6 @@ public final class LegacyCompatibilityServices
               + " a path: {}",
           TerminalEscaper.escape(farm),
           e.getReason());
-      return Optional.empty();
-    }
-  }
-
-  private static Optional<FarmConfig> readFarmConfig(Path file, String farmName) {
-    try {
-      return Optional.of(FarmConfig.read(file, farmName));
-    } catch (FarmConfigException e) {
-      log.warn(
-          "The import cannot read {}, the configuration of farm {}: {}",
-          file,
-          farmName,
-          e.getMessage());
       return Optional.empty();
     }
   }

@@ -26,43 +26,38 @@ record LegacyControlRequest(LegacyCommand command, String farmOrTableName) {
   private static final int HEADER_BYTES = 6;
   private static final int LENGTH_OFFSET = 3;
 
-  /** The kind of argument that follows the request header on the wire. */
-  private enum ArgumentType {
-    NONE,
-
-    /** The request carries the name of a Pound farm or an xt_recent table as its argument. */
-    NAME
-  }
-
   /** The commands of the legacy C++ ssyncdctl, with their numbers in the wire protocol. */
   enum LegacyCommand {
-    START_HTTP(2, ArgumentType.NAME),
-    STOP_HTTP(3, ArgumentType.NAME),
-    SHOW_HTTP(4, ArgumentType.NONE),
-    CLEAR_HTTP(5, ArgumentType.NONE),
-    WRITE_HTTP(6, ArgumentType.NONE),
-    STOP_RECENT(7, ArgumentType.NONE),
-    START_RECENT(8, ArgumentType.NONE),
-    SHOW_RECENT(9, ArgumentType.NONE),
-    CLEAR_RECENT(10, ArgumentType.NONE),
-    CLEAR_TABLE(11, ArgumentType.NAME),
-    WRITE_TABLE(12, ArgumentType.NAME),
-    WRITE_RECENT(13, ArgumentType.NONE),
-    SWITCH_MASTER(14, ArgumentType.NONE),
-    SWITCH_BACKUP(15, ArgumentType.NONE),
-    COUNT_RECENT(16, ArgumentType.NONE),
-    MODE(17, ArgumentType.NONE),
-    QUIT(18, ArgumentType.NONE),
-    COUNT_HTTP(19, ArgumentType.NONE),
+    START_HTTP(2),
+    STOP_HTTP(3),
+    SHOW_HTTP(4),
+    CLEAR_HTTP(5),
+    WRITE_HTTP(6),
+    STOP_RECENT(7),
+    START_RECENT(8),
+    SHOW_RECENT(9),
+    CLEAR_RECENT(10),
+    CLEAR_TABLE(11),
+    WRITE_TABLE(12),
+    WRITE_RECENT(13),
+    SWITCH_MASTER(14),
+    SWITCH_BACKUP(15),
+    COUNT_RECENT(16),
+    MODE(17),
+    QUIT(18),
+    COUNT_HTTP(19),
     /** Stands for any unrecognised command number. */
-    UNKNOWN(0, ArgumentType.NONE);
+    UNKNOWN(0);
 
     private final int number;
-    private final ArgumentType argument;
 
-    LegacyCommand(int number, ArgumentType argument) {
+    LegacyCommand(int number) {
       this.number = number;
-      this.argument = argument;
+    }
+
+    /** Returns whether the name of a Pound farm or an xt_recent table follows the header. */
+    boolean takesName() {
+      return this == START_HTTP || this == STOP_HTTP || this == CLEAR_TABLE || this == WRITE_TABLE;
     }
 
     static LegacyCommand fromNumber(int number) {
@@ -103,7 +98,7 @@ record LegacyControlRequest(LegacyCommand command, String farmOrTableName) {
     ByteBuffer in = ByteBuffer.wrap(bytes, 0, length).order(ByteOrder.LITTLE_ENDIAN);
     LegacyCommand command = LegacyCommand.fromNumber(in.get(HEADER_BYTES - 1) & 0xff);
     in.position(HEADER_BYTES);
-    if (command.argument == ArgumentType.NONE) {
+    if (!command.takesName()) {
       return Optional.of(new LegacyControlRequest(command, ""));
     }
     if (!in.hasRemaining() || (in.get() & 0xff) != in.remaining() || !in.hasRemaining()) {

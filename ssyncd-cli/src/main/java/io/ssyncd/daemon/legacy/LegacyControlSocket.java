@@ -179,26 +179,18 @@ final class LegacyControlSocket implements AutoCloseable {
     ByteBuffer in = ByteBuffer.allocate(LegacyControlRequest.MAX_BYTES);
     int length = 0;
     while (length == 0 || length > in.position()) {
-      if (client.read(in) < 0) {
-        if (in.position() == 0) {
-          return Optional.empty();
-        }
-        length = -1;
-      } else {
-        length = LegacyControlRequest.parseRequestLength(in.array(), in.position());
+      boolean ended = client.read(in) < 0;
+      if (ended && in.position() == 0) {
+        return Optional.empty();
       }
-      if (length < 0) {
-        return rejectMalformedRequest(client);
-      }
+      length = ended ? -1 : LegacyControlRequest.parseRequestLength(in.array(), in.position());
     }
-    Optional<LegacyControlRequest> request = LegacyControlRequest.parse(in.array(), length);
-    return request.isPresent() ? request : rejectMalformedRequest(client);
-  }
-
-  private Optional<LegacyControlRequest> rejectMalformedRequest(SocketChannel client)
-      throws IOException {
-    send(client, MALFORMED);
-    return Optional.empty();
+    Optional<LegacyControlRequest> request =
+        length < 0 ? Optional.empty() : LegacyControlRequest.parse(in.array(), length);
+    if (request.isEmpty()) {
+      send(client, MALFORMED);
+    }
+    return request;
   }
 
   private void closeClient(SocketChannel client) {

@@ -10,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.Map;
 
 /**
  * The listening socket for the legacy tool, which expects it in the world-writable directory {@code
@@ -101,14 +100,12 @@ record LegacySocketFile(ServerSocketChannel channel, Path path, Object inode) {
   }
 
   private static Object readFileAttribute(Path file, String name) throws IOException {
-    Map<String, Object> all = Files.readAttributes(file, name, LinkOption.NOFOLLOW_LINKS);
-    return all.values().iterator().next();
+    return Files.getAttribute(file, name, LinkOption.NOFOLLOW_LINKS);
   }
 
   boolean pathStillRefersToThisSocket() {
     try {
-      return Files.exists(path, LinkOption.NOFOLLOW_LINKS)
-          && inode.equals(readFileAttribute(path, "unix:ino"));
+      return inode.equals(readFileAttribute(path, "unix:ino"));
     } catch (IOException e) {
       return false;
     }
