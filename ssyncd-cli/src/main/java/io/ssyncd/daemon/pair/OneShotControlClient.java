@@ -2,12 +2,11 @@ package io.ssyncd.daemon.pair;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import io.ssyncd.log.file.OwnFiles;
 import java.io.BufferedReader;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
-import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
@@ -39,14 +38,12 @@ final class OneShotControlClient {
 
   static Optional<JsonNode> send(Path socket, String command, Duration timeout) {
     try (SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX)) {
+      // Closing the channel unblocks the wait for the response. A second close has no effect.
       CompletableFuture.delayedExecutor(timeout.toMillis(), TimeUnit.MILLISECONDS)
-          .execute(() -> close(channel));
+          .execute(() -> OwnFiles.closeQuietly(channel));
       channel.connect(UnixDomainSocketAddress.of(socket));
-      ByteBuffer request =
-          ByteBuffer.wrap(("{\"verb\":\"" + command + "\"}\n").getBytes(StandardCharsets.UTF_8));
-      while (request.hasRemaining()) {
-        channel.write(request);
-      }
+      Channels.newOutputStream(channel)
+          .write(("{\"verb\":\"" + command + "\"}\n").getBytes(StandardCharsets.UTF_8));
       String line =
           new BufferedReader(Channels.newReader(channel, StandardCharsets.UTF_8)).readLine();
       return line == null
@@ -54,18 +51,6 @@ final class OneShotControlClient {
           : Optional.ofNullable(JSON.readTree(line).get("result"));
     } catch (IOException absent) {
       return Optional.empty();
-    }
-  }
-
-  /**
-   * Closes the channel, which unblocks a thread that is waiting for the response. Has no effect on
-   * a closed channel.
-   */
-  private static void close(SocketChannel channel) {
-    try {
-      channel.close();
-    } catch (IOException e) {
-      throw new UncheckedIOException("cannot close the connection to the control socket", e);
     }
   }
 }

@@ -67,33 +67,22 @@ final class PairModeBackupStartup {
           "The master is unreachable, so this backup starts with its saved member list: {}",
           TerminalEscaper.escape(String.valueOf(e.getMessage())));
     }
-    node.savedOptions().withCluster(identity, members).write(node.options().dataDir());
-    return Optional.of(
-        node.settingsForJoiningCluster(identity.cluster(), identity.member(), members));
+    return Optional.of(node.saveAndJoinCluster(identity, members));
   }
 
   private String buildCannotRejoinMessage(Identity identity, Introduced response) {
-    String dir = node.options().dataDir().toString();
-    return "This backup cannot rejoin. Its data in "
-        + dir
-        + " belongs to cluster "
-        + identity.cluster()
-        + ", but the master at "
-        + master.text()
-        + " continued without this backup and now leads cluster "
-        + TerminalEscaper.escape(response.cluster())
-        + ". Sessions that only this backup has cannot be merged. To rejoin with empty data, run mv"
-        + " "
-        + dir
-        + " "
-        + dir
-        + "."
-        + identity.cluster()
-        + " and then ssyncd -d -B -a "
-        + master.host()
-        + " -p "
-        + master.port()
-        + savedOptionsAsCommandLineFlags();
+    return ("This backup cannot rejoin. Its data in %1$s belongs to cluster %2$s, but the master at"
+            + " %3$s continued without this backup and now leads cluster %4$s. Sessions that only"
+            + " this backup has cannot be merged. To rejoin with empty data, run mv %1$s %1$s.%2$s"
+            + " and then ssyncd -d -B -a %5$s -p %6$s%7$s")
+        .formatted(
+            node.options().dataDir(),
+            identity.cluster(),
+            master.text(),
+            TerminalEscaper.escape(response.cluster()),
+            master.host(),
+            master.port(),
+            savedOptionsAsCommandLineFlags());
   }
 
   /**
@@ -123,12 +112,8 @@ final class PairModeBackupStartup {
       Introduced response =
           sendJoinRequestToMaster(Optional.empty(), LocalHostInfo.defaultMemberName());
       if (response.code() == Introduced.Code.MEMBER) {
-        node.savedOptions()
-            .withCluster(new Identity(response.cluster(), response.name()), response.members())
-            .write(node.options().dataDir());
-        return Optional.of(
-            node.settingsForJoiningCluster(
-                response.cluster(), response.name(), response.members()));
+        Identity identity = new Identity(response.cluster(), response.name());
+        return Optional.of(node.saveAndJoinCluster(identity, response.members()));
       }
       recordJoinFailure(response.text());
     } catch (IOException e) {

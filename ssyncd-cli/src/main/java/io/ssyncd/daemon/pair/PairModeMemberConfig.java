@@ -50,27 +50,17 @@ record PairModeMemberConfig(
   static PairModeMemberConfig of(PairModeOptions options) throws PairModeStartupException {
     SavedPairModeOptions saved = SavedPairModeOptions.read(options.dataDir());
     Optional<Identity> identity = readSavedMemberIdentity(options.dataDir(), saved);
-    SavedPairModeOptions savedOptions = mergeOptions(options, saved);
+
     Optional<MemberAddress> addressFromLog = readOwnAddressFromRaftLog(options.dataDir(), identity);
     Optional<MemberAddress> master =
-        options.isMaster()
-            ? Optional.empty()
-            : Optional.of(resolveMasterAddress(options, savedOptions));
+        options.isMaster() ? Optional.empty() : Optional.of(resolveMasterAddress(options, saved));
+    SavedPairModeOptions savedOptions = mergeOptions(options, saved, master, identity);
     MemberAddress ownAddress = chooseOwnAddress(options, savedOptions, addressFromLog, master);
     requireDistinctAddresses(ownAddress, master);
-    SavedPairModeOptions updated =
-        new SavedPairModeOptions(
-            master.map(MemberAddress::text).or(savedOptions::master),
-            savedOptions.bind(),
-            savedOptions.keyFile(),
-            savedOptions.insecure(),
-            savedOptions.poundConfig(),
-            savedOptions.poundSockets(),
-            savedOptions.members(),
-            identity.map(Identity::text).stream().toList());
+
     return new PairModeMemberConfig(
         options,
-        updated,
+        savedOptions,
         identity,
         ownAddress,
         master,
@@ -110,21 +100,22 @@ record PairModeMemberConfig(
   }
 
   private static SavedPairModeOptions mergeOptions(
-      PairModeOptions options, SavedPairModeOptions saved) {
+      PairModeOptions options,
+      SavedPairModeOptions saved,
+      Optional<MemberAddress> master,
+      Optional<Identity> identity) {
     Optional<Path> defaultKeyFile =
-        Files.exists(PairModeOptions.DEFAULT_KEY_FILE)
-            ? Optional.of(PairModeOptions.DEFAULT_KEY_FILE)
-            : Optional.empty();
+        Optional.of(PairModeOptions.DEFAULT_KEY_FILE).filter(Files::exists);
     boolean insecure = options.insecure() || (saved.insecure() && options.keyFile().isEmpty());
     return new SavedPairModeOptions(
-        saved.master(),
+        master.map(MemberAddress::text).or(saved::master),
         options.bindAddress().or(saved::bind),
         insecure ? Optional.empty() : options.keyFile().or(saved::keyFile).or(() -> defaultKeyFile),
         insecure,
         options.poundConfigPathPattern().or(saved::poundConfig),
         options.poundSocketDirectory().or(saved::poundSockets),
         saved.members(),
-        saved.identities());
+        identity.map(Identity::text).stream().toList());
   }
 
   /** Returns this member's address according to the membership stored with the Raft log. */
@@ -248,11 +239,11 @@ record PairModeMemberConfig(
     return resolve(address.host()).isLoopbackAddress();
   }
 
-  /** Returns the settings for joining or rejoining an existing cluster. */
-  Settings settingsForJoiningCluster(
-      String cluster, String name, SortedMap<String, MemberAddress> members)
+  /** Saves the options, and returns the settings for joining or rejoining an existing cluster. */
+  Settings saveAndJoinCluster(Identity member, SortedMap<String, MemberAddress> members)
       throws PairModeStartupException {
-    return buildSettings(cluster, name, members, /* forceNewCluster= */ false);
+    savedOptions.withCluster(member, members).write(options.dataDir());
+    return buildSettings(member.cluster(), member.member(), members, /* forceNewCluster= */ false);
   }
 
   /**
@@ -295,11 +286,7 @@ record PairModeMemberConfig(
         (member, at) -> {
           String key = "cluster.members." + ConfigUtil.quoteString(member);
           appendSetting(text, key + ".address", at.text());
-          text.append("ssyncd.")
-              .append(key)
-              .append(".witness = ")
-              .append(at.witness())
-              .append('\n');
+          text.append("ssyncd.%s.witness = %b\n".formatted(key, at.witness()));
         });
     text.append("ssyncd.cluster.tls.enabled = false\n");
     // As in the legacy C++ ssyncd, xt_recent entries are replicated only after the command "start

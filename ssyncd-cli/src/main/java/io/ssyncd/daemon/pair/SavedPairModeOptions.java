@@ -2,6 +2,7 @@ package io.ssyncd.daemon.pair;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigException;
+import com.typesafe.config.ConfigFactory;
 import com.typesafe.config.ConfigUtil;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.internal.ConfigFileParser;
@@ -59,17 +60,6 @@ record SavedPairModeOptions(
     List<String> identities) {
   private static final int MAX_BYTES = 64 * 1024;
 
-  static final SavedPairModeOptions NONE =
-      new SavedPairModeOptions(
-          Optional.empty(),
-          Optional.empty(),
-          Optional.empty(),
-          /* insecure= */ false,
-          Optional.empty(),
-          Optional.empty(),
-          new TreeMap<>(),
-          List.of());
-
   SavedPairModeOptions {
     members = Collections.unmodifiableSortedMap(new TreeMap<>(members));
     identities = List.copyOf(identities);
@@ -95,7 +85,7 @@ record SavedPairModeOptions(
     return Files.exists(optionsFilePath(directory));
   }
 
-  /** Reads the saved options, or returns {@link #NONE} if the file does not exist. */
+  /** Reads the saved options, which are all unset if the file does not exist. */
   static SavedPairModeOptions read(Path directory) throws PairModeStartupException {
     Path file = optionsFilePath(directory);
     try {
@@ -110,7 +100,7 @@ record SavedPairModeOptions(
       verifyChecksum(Files.readString(file));
       return fromConfig(ConfigFileParser.resolveSubstitutions(ConfigFileParser.parse(file), file));
     } catch (NoSuchFileException e) {
-      return NONE;
+      return fromConfig(ConfigFactory.empty());
     } catch (IOException | SettingsException | ConfigException | IllegalArgumentException e) {
       throw new PairModeStartupException(
           ExitCode.CONFIGURATION,

@@ -134,7 +134,7 @@ class PairModeOptionsTest {
   void masterWithoutPeerListensOnAllAddressesAndWarns() throws Exception {
     PairModeMemberConfig node = PairModeMemberConfig.of(pair("-M", "--insecure", "-p", "9999"));
     assertThat(node.ownAddress()).isEqualTo(new MemberAddress("0.0.0.0", 9999, false));
-    Settings settings = node.settingsForJoiningCluster("pair-1", "lb1", new TreeMap<>());
+    Settings settings = node.saveAndJoinCluster(new Identity("pair-1", "lb1"), new TreeMap<>());
     assertThat(settings.warnings())
         .extracting(Warning::code)
         .containsExactly("plain-text", "no-key", "all-addresses");
