@@ -42,12 +42,9 @@ final class MemberAddressCheck {
     boolean spansHosts =
         resolved.values().stream().anyMatch(MemberAddressCheck::appearsToBeOnSeparateHost);
     List<Warning> all = new ArrayList<>();
-    log.members()
-        .forEach(
-            (name, at) ->
-                checkMemberAddress(
-                        name, name.equals(log.member()) ? log.listenAddress() : at, spansHosts)
-                    .ifPresent(all::add));
+    for (String name : log.members().keySet()) {
+      checkMemberAddress(name, spansHosts).ifPresent(all::add);
+    }
     return all;
   }
 
@@ -63,10 +60,12 @@ final class MemberAddressCheck {
         .orElse(!dnsResult.timedOut());
   }
 
-  private Optional<Warning> checkMemberAddress(
-      String name, MemberAddress memberAddress, boolean clusterSpansMultipleHosts) {
+  private Optional<Warning> checkMemberAddress(String name, boolean clusterSpansMultipleHosts) {
     boolean self = name.equals(log.member());
-    HostNameResolver.LookupResult result = self ? listenResult : cachedDnsResultForMember(name);
+    MemberAddress memberAddress =
+        self ? log.listenAddress() : Objects.requireNonNull(log.members().get(name));
+    HostNameResolver.LookupResult result =
+        self ? listenResult : Objects.requireNonNull(resolved.get(name));
     if (result.timedOut()) {
       return createWarningAboutMember(
           HostWarning.NOT_CHECKED,
@@ -132,10 +131,6 @@ final class MemberAddressCheck {
    */
   String describeListenAddress() {
     return formatAddressWithHostName(log.listenAddress(), listenResult);
-  }
-
-  private HostNameResolver.LookupResult cachedDnsResultForMember(String member) {
-    return Objects.requireNonNull(resolved.get(member));
   }
 
   private static String formatAddressWithHostName(

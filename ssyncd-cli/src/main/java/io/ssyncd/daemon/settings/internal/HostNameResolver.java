@@ -28,11 +28,10 @@ public final class HostNameResolver {
    */
   private static final Map<String, HostNameResolver> RUNNING = new ConcurrentHashMap<>();
 
-  private final CompletableFuture<Optional<InetAddress>> resolvedAddress =
-      new CompletableFuture<>();
+  private final CompletableFuture<LookupResult> lookup = new CompletableFuture<>();
   private final CompletableFuture<LookupResult> result =
-      resolvedAddress
-          .thenApply(LookupResult::ofCompletedLookup)
+      lookup
+          .copy()
           .completeOnTimeout(LookupResult.TIMED_OUT, TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
 
   /**
@@ -44,10 +43,6 @@ public final class HostNameResolver {
   public record LookupResult(Optional<InetAddress> address, boolean timedOut) {
     private static final LookupResult TIMED_OUT =
         new LookupResult(Optional.empty(), /* timedOut= */ true);
-
-    private static LookupResult ofCompletedLookup(Optional<InetAddress> address) {
-      return new LookupResult(address, /* timedOut= */ false);
-    }
 
     /** Returns whether the name is known to resolve to a loopback address. */
     public boolean isLoopback() {
@@ -74,11 +69,12 @@ public final class HostNameResolver {
 
   private void resolve(String host) {
     try {
-      resolvedAddress.complete(Optional.of(InetAddress.getByName(host)));
+      lookup.complete(
+          new LookupResult(Optional.of(InetAddress.getByName(host)), /* timedOut= */ false));
     } catch (UnknownHostException e) {
-      resolvedAddress.complete(Optional.empty());
+      lookup.complete(new LookupResult(Optional.empty(), /* timedOut= */ false));
     } catch (RuntimeException e) {
-      resolvedAddress.completeExceptionally(e);
+      lookup.completeExceptionally(e);
     } finally {
       RUNNING.remove(host);
     }
@@ -89,6 +85,6 @@ public final class HostNameResolver {
   }
 
   LookupResult awaitWithoutTimeout() {
-    return LookupResult.ofCompletedLookup(resolvedAddress.join());
+    return lookup.join();
   }
 }

@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.settings.internal;
 
-import io.ssyncd.log.LogConfig;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,13 +72,6 @@ final class ReplicatedPathValidator {
    */
   ReplicatedPathValidator forbidReplicatingFile(String description, Path file) {
     protectedFiles.put(description, file.toAbsolutePath());
-    return this;
-  }
-
-  ReplicatedPathValidator forbidReplicatingTlsFiles(LogConfig log) {
-    log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.certificate", tls.certificate()));
-    log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.key", tls.key()));
-    log.tls().ifPresent(tls -> forbidReplicatingFile("cluster.tls.ca", tls.ca()));
     return this;
   }
 

@@ -9,9 +9,9 @@ import io.ssyncd.directories.DirectoryConfig;
 import io.ssyncd.files.FileSet;
 import io.ssyncd.haproxy.HaproxyEndpoints;
 import io.ssyncd.haproxy.override.OverrideEndpoints;
-import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.net.HostPort;
+import io.ssyncd.log.tls.TlsFiles;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.NodeConfig.Limits;
@@ -39,9 +39,8 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.Function;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -133,7 +132,7 @@ public final class SettingsFile {
               + " node = ... }",
           null);
     }
-    Settings settings;
+    Optional<Settings> settings;
     try {
       settings = reader.readSettings(ssyncd);
     } catch (InvalidPathException e) {
@@ -146,10 +145,11 @@ public final class SettingsFile {
       ErrorRedactor redactor = new ErrorRedactor(config.root());
       throw new SettingsException(reader.problems.stream().map(redactor::toProblem).toList(), null);
     }
-    return settings;
+    return settings.orElseThrow();
   }
 
-  private Settings readSettings(ConfigSection ssyncd) {
+  /** Returns empty if an error, which has been recorded, leaves this member out of the cluster. */
+  private Optional<Settings> readSettings(ConfigSection ssyncd) {
     RemovedSettings.checkSingleValues(ssyncd);
     String node = NODE.read(ssyncd);
     Path dataDir = DATA_DIR.read(ssyncd);
@@ -169,27 +169,26 @@ public final class SettingsFile {
               endpoints.add(reader.read(section, common.maxRecords(), dataDir));
               section.reportUnknownKeysRecursively();
             });
-    if (endpoints.stream()
-        .anyMatch(each -> each instanceof HaproxyEndpoints haproxy && haproxy.isActiveActive())) {
-      checkActiveActive(ssyncd.section(Kind.HAPROXY.word()), kinds);
+    for (EndpointFactory factory : List.copyOf(endpoints)) {
+      if (factory instanceof HaproxyEndpoints haproxy) {
+        if (haproxy.isActiveActive()) {
+          checkActiveActive(ssyncd.section(Kind.HAPROXY.word()), kinds);
+        }
+        addOverrideKinds(haproxy, endpoints, kinds);
+      }
     }
-    addOverrideKinds(endpoints, kinds);
     ConfigSection cluster = ssyncd.section("cluster");
     Duration digestEvery = ClusterSection.DIGEST_INTERVAL.read(cluster);
     Duration commitInterval = ClusterSection.COMMIT_INTERVAL.read(cluster);
     Duration clockLimit = ClusterSection.CLOCK_LIMIT.read(cluster);
-    Optional<LogConfig> log = ClusterSection.read(ssyncd, node, dataDir, warnings);
+    LogConfig log = ClusterSection.read(ssyncd, node, dataDir, warnings).orElse(null);
     List<Feed> feeds = kinds.values().stream().flatMap(kind -> kind.feeds().stream()).toList();
     RemovedSettings.checkRestoredKinds(ssyncd.section("promotion"), feeds);
     Promotion promotion = PromotionSection.read(ssyncd.section("promotion"));
     ConfigSection follower = ssyncd.section("follower");
     int cpuPercent = CPU_PERCENT.read(follower);
-    Set<Kind> exemptFromCpuLimit =
-        kinds.keySet().stream()
-            .filter(Kind::isOverride)
-            .collect(Collectors.toCollection(TreeSet::new));
-    if (!CPU_PERCENT.isSet(follower)) {
-      exemptFromCpuLimit.add(Kind.HAPROXY);
+    boolean limitsHaproxy = CPU_PERCENT.isSet(follower);
+    if (!limitsHaproxy) {
       // A reload compares these values, and must notice an explicit limit that equals the default.
       values.put("ssyncd.follower.cpu-percent", CPU_PERCENT.defaultValue());
     }
@@ -198,7 +197,7 @@ public final class SettingsFile {
     Optional<InetSocketAddress> metrics = readMetricsAddress(ssyncd.section("metrics"));
     Settings.Legacy legacy =
         LegacyCompatibilitySection.read(
-            ssyncd.section("legacy"), ssyncd.section("control"), log.orElse(null), warnings);
+            ssyncd.section("legacy"), ssyncd.section("control"), log, warnings);
     ConfigSection files = ssyncd.section("files");
     ConfigSection data = ssyncd.section("data");
     Optional<List<FileSet>> sets = Optional.empty();
@@ -209,81 +208,76 @@ public final class SettingsFile {
       ReplicatedPathValidator pathValidator =
           createPathValidator(ssyncd, dataDir, log, hooks, endpoints);
       if (files.present()) {
-        sets = Optional.of(new FilesSection(log.orElse(null), pathValidator, warnings).read(files));
+        sets = Optional.of(new FilesSection(log, pathValidator, warnings).read(files));
       }
       if (data.present()) {
-        datasets = Optional.of(DatasetsSection.read(data, log.orElse(null), pathValidator));
+        datasets = Optional.of(DatasetsSection.read(data, log, pathValidator));
       }
-      directories = new DirectoriesSection(log.orElse(null), pathValidator).read(shared);
+      directories = new DirectoriesSection(log, pathValidator).read(shared);
     }
     int dataPort =
         data.present() || !directories.isEmpty()
-            ? DatasetsSection.readPort(data, log.orElse(null))
+            ? DatasetsSection.readPort(data, log)
             : DatasetsSection.DEFAULT_PORT;
     ssyncd.reportUnknownKeys();
-    LogConfig logConfig = log.orElse(null);
-    if (logConfig == null) {
-      // The cluster section is invalid and its error is already recorded. Build a placeholder
-      // configuration so that validation can continue.
-      SortedMap<String, LogConfig.MemberAddress> self = new TreeMap<>();
-      self.put(node, new LogConfig.MemberAddress("127.0.0.1", 1));
-      logConfig =
-          new LogConfig(node, dataDir, "", self, Duration.ZERO, Duration.ZERO, Durability.OS);
+    if (log == null) {
+      return Optional.empty();
     }
-    if (!logConfig.self().witness()) {
+    if (!log.self().witness()) {
       warnings.addAll(notEnabled);
       endpoints.forEach(factory -> warnings.addAll(factory.objections()));
     }
+    Map<Kind, Integer> maxRecords = new TreeMap<>();
+    kinds.forEach((kind, section) -> maxRecords.put(kind, section.maxRecords()));
     NodeConfig nodeConfig =
         new NodeConfig(
             dataDir,
-            logConfig,
+            log,
             feeds,
             promotion,
-            Limits.of(extractSettingPerRecordKind(kinds, RecordKindSection::maxRecords)),
+            Limits.of(maxRecords),
             digestEvery,
-            buildStandbySyncConfig(kinds, cpuPercent, exemptFromCpuLimit),
+            buildStandbySyncConfig(kinds, cpuPercent, limitsHaproxy),
             clockLimit,
             List.of(),
             commitInterval);
-    return new Settings(
-        nodeConfig,
-        ClusterSection.MIN_FREE.read(cluster),
-        control,
-        endpoints,
-        hooks,
-        metrics,
-        legacy,
-        sets,
-        datasets,
-        directories,
-        dataPort,
-        warnings,
-        values);
+    return Optional.of(
+        new Settings(
+            nodeConfig,
+            ClusterSection.MIN_FREE.read(cluster),
+            control,
+            endpoints,
+            hooks,
+            metrics,
+            legacy,
+            sets,
+            datasets,
+            directories,
+            dataPort,
+            warnings,
+            values));
   }
 
   /** Overrides have no section of their own. Every member writes them as soon as they commit. */
   private static void addOverrideKinds(
-      List<EndpointFactory> endpoints, SortedMap<Kind, RecordKindSection> kinds) {
-    for (EndpointFactory factory : List.copyOf(endpoints)) {
-      if (factory instanceof HaproxyEndpoints haproxy) {
-        boolean enabled = !Objects.requireNonNull(kinds.get(Kind.HAPROXY)).feeds().isEmpty();
-        for (OverrideEndpoints overrides : haproxy.overrideFactories()) {
-          List<Feed> feeds =
-              enabled && overrides.isConfigured()
-                  ? List.of(new Feed(overrides.kind(), Feed.ALL_TABLES))
-                  : List.of();
-          kinds.put(
-              overrides.kind(),
-              new RecordKindSection(
-                  feeds,
-                  Limits.MAX_RECORDS,
-                  /* continuousStandbySync= */ true,
-                  Map.of(),
-                  Duration.ZERO));
-          endpoints.add(overrides);
-        }
-      }
+      HaproxyEndpoints haproxy,
+      List<EndpointFactory> endpoints,
+      SortedMap<Kind, RecordKindSection> kinds) {
+    boolean enabled = !Objects.requireNonNull(kinds.get(Kind.HAPROXY)).feeds().isEmpty();
+    for (OverrideEndpoints overrides : haproxy.overrideFactories()) {
+      List<Feed> feeds =
+          enabled && overrides.isConfigured()
+              ? List.of(new Feed(overrides.kind(), Feed.ALL_TABLES))
+              : List.of();
+      kinds.put(
+          overrides.kind(),
+          new RecordKindSection(
+              feeds,
+              Limits.MAX_RECORDS,
+              /* continuousStandbySync= */ true,
+              Map.of(),
+              Duration.ZERO));
+      endpoints.add(overrides);
     }
   }
 
@@ -294,12 +288,9 @@ public final class SettingsFile {
       CommonKindSettings.standbySyncInterval(Kind.HAPROXY).reject(section, "must be 0" + reason);
     }
     List<String> others =
-        kinds.keySet().stream()
-            .filter(
-                kind ->
-                    kind != Kind.HAPROXY
-                        && !Objects.requireNonNull(kinds.get(kind)).feeds().isEmpty())
-            .map(Kind::word)
+        kinds.entrySet().stream()
+            .filter(each -> each.getKey() != Kind.HAPROXY && !each.getValue().feeds().isEmpty())
+            .map(each -> each.getKey().word())
             .toList();
     if (!others.isEmpty()) {
       warnings.add(
@@ -318,12 +309,17 @@ public final class SettingsFile {
   private ReplicatedPathValidator createPathValidator(
       ConfigSection ssyncd,
       Path dataDir,
-      Optional<LogConfig> log,
+      @Nullable LogConfig log,
       HookConfig hooks,
       List<EndpointFactory> endpoints) {
     ReplicatedPathValidator pathValidator =
         new ReplicatedPathValidator(dataDir).forbidReplicatingFile("the configuration file", file);
-    log.ifPresent(pathValidator::forbidReplicatingTlsFiles);
+    if (log != null && log.tls().isPresent()) {
+      TlsFiles tls = log.tls().get();
+      pathValidator.forbidReplicatingFile("cluster.tls.certificate", tls.certificate());
+      pathValidator.forbidReplicatingFile("cluster.tls.key", tls.key());
+      pathValidator.forbidReplicatingFile("cluster.tls.ca", tls.ca());
+    }
     ConfigSection cluster = ssyncd.section("cluster");
     if (ClusterSection.KEY_FILE.isSet(cluster)) {
       pathValidator.forbidReplicatingFile(
@@ -349,30 +345,25 @@ public final class SettingsFile {
     return pathValidator;
   }
 
-  private static <T> Map<Kind, T> extractSettingPerRecordKind(
-      SortedMap<Kind, RecordKindSection> kinds, Function<RecordKindSection, T> getter) {
-    Map<Kind, T> each = new TreeMap<>();
-    kinds.forEach((kind, section) -> each.put(kind, getter.apply(section)));
-    return each;
-  }
-
   private static NodeConfig.Materialise buildStandbySyncConfig(
-      SortedMap<Kind, RecordKindSection> kinds, int cpuPercent, Set<Kind> exemptFromCpuLimit) {
-    Map<Feed, Boolean> exceptions = new TreeMap<>();
-    kinds.values().forEach(kind -> exceptions.putAll(kind.standbySyncOverrides()));
+      SortedMap<Kind, RecordKindSection> kinds, int cpuPercent, boolean limitsHaproxy) {
     Set<Kind> continuous = new TreeSet<>();
+    Map<Feed, Boolean> exceptions = new TreeMap<>();
+    Map<Kind, Duration> intervals = new TreeMap<>();
+    Set<Kind> exemptFromCpuLimit = new TreeSet<>();
     kinds.forEach(
         (kind, section) -> {
           if (section.continuousStandbySync()) {
             continuous.add(kind);
           }
+          exceptions.putAll(section.standbySyncOverrides());
+          intervals.put(kind, section.standbySyncInterval());
+          if (kind.isOverride() || (kind == Kind.HAPROXY && !limitsHaproxy)) {
+            exemptFromCpuLimit.add(kind);
+          }
         });
     return new NodeConfig.Materialise(
-        continuous,
-        exceptions,
-        extractSettingPerRecordKind(kinds, RecordKindSection::standbySyncInterval),
-        cpuPercent,
-        exemptFromCpuLimit);
+        continuous, exceptions, intervals, cpuPercent, exemptFromCpuLimit);
   }
 
   private Optional<InetSocketAddress> readMetricsAddress(ConfigSection metrics) {
