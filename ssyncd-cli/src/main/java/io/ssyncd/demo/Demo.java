@@ -27,7 +27,6 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -83,7 +82,7 @@ public final class Demo {
     for (String name : members.keySet()) {
       nodes.add(DemoNode.start(name, members, farm, poundCfg, directory.resolve(name)));
     }
-    Optional<DemoNode> first = pollUntilPresent(() -> findActiveLeader(nodes));
+    Optional<DemoNode> first = awaitActiveLeader(nodes);
     if (first.isEmpty()) {
       out.println(
           "No leader was elected within "
@@ -120,7 +119,7 @@ public final class Demo {
 
   private int killLeaderAndCompareSessions(DemoNode leader, List<DemoNode> nodes)
       throws InterruptedException {
-    List<DemoNode> others = nodes.stream().filter(node -> node != leader).toList();
+    List<DemoNode> others = nodes.stream().filter(node -> !node.equals(leader)).toList();
     // ssyncd writes a dummy session to test whether Pound sends session events. Exclude that
     // session, which is recognisable by its last access time of 1.
     List<SimulatedSession> sessionsAtCrash =
@@ -129,7 +128,7 @@ public final class Demo {
     leader.crash();
     out.printf("%nKilled the leader %s and its Pound.%n", leader.name());
 
-    Optional<DemoNode> next = pollUntilPresent(() -> findActiveLeader(others));
+    Optional<DemoNode> next = awaitActiveLeader(others);
     if (next.isEmpty()) {
       out.println("No new leader was elected within " + ELECTION_WAIT.toSeconds() + " s.");
       return 1;
@@ -143,13 +142,10 @@ public final class Demo {
     long lost = 0;
     for (SessionRecord acknowledged : newLeader.node().table().records(Scope.farm(FARM))) {
       var inPound = newLeader.node().known().here(acknowledged);
-      lost +=
-          inPound
-                  .map(localRecord -> toDumpLine((HttpSession) localRecord))
-                  .filter(newLeaderSessions::contains)
-                  .isPresent()
-              ? 0
-              : 1;
+      if (inPound.isEmpty()
+          || !newLeaderSessions.contains(toDumpLine((HttpSession) inPound.get()))) {
+        lost++;
+      }
     }
     long kept =
         sessionsAtCrash.stream()
@@ -186,19 +182,17 @@ public final class Demo {
         + session.lastAccessMs() / 1000;
   }
 
-  private static Optional<DemoNode> findActiveLeader(List<DemoNode> nodes) {
-    return nodes.stream().filter(DemoNode::isLeaderReplicatingSessions).findFirst();
-  }
-
-  private static <T> Optional<T> pollUntilPresent(Supplier<Optional<T>> probe)
+  private static Optional<DemoNode> awaitActiveLeader(List<DemoNode> nodes)
       throws InterruptedException {
     long end = System.nanoTime() + ELECTION_WAIT.toNanos();
-    Optional<T> found = probe.get();
-    while (found.isEmpty() && System.nanoTime() < end) {
+    while (true) {
+      Optional<DemoNode> leader =
+          nodes.stream().filter(DemoNode::isLeaderReplicatingSessions).findFirst();
+      if (leader.isPresent() || System.nanoTime() >= end) {
+        return leader;
+      }
       TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL_MS);
-      found = probe.get();
     }
-    return found;
   }
 
   static SortedMap<String, LogConfig.MemberAddress> allocateMemberAddresses() throws IOException {

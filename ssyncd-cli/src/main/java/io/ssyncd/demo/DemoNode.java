@@ -23,18 +23,8 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /** One balancer in the demo: a cluster member with its own simulated Pound. */
-final class DemoNode implements AutoCloseable {
-  private final String name;
-  private final PoundSimulator pound;
-  private final AtomixLog log;
-  private final SyncNode node;
-
-  private DemoNode(String name, PoundSimulator pound, AtomixLog log, SyncNode node) {
-    this.name = name;
-    this.pound = pound;
-    this.log = log;
-    this.node = node;
-  }
+record DemoNode(String name, PoundSimulator pound, AtomixLog log, SyncNode node)
+    implements AutoCloseable {
 
   /** Starts a simulated Pound and the cluster member that replicates its sessions. */
   static DemoNode start(
@@ -57,10 +47,10 @@ final class DemoNode implements AutoCloseable {
             Map.of(),
             Optional.empty());
     SyncNode node = new SyncNode(config, log, List.of(endpoints));
-    DemoNode started = new DemoNode(name, pound, log, node);
+
     try {
       node.start();
-      return started;
+      return new DemoNode(name, pound, log, node);
     } catch (LogRefusedException e) {
       pound.close();
       throw e;
@@ -80,18 +70,6 @@ final class DemoNode implements AutoCloseable {
                 Durability.OS)
             .withPlainText();
     return new NodeConfig(directory, logConfig, List.of(feed));
-  }
-
-  String name() {
-    return name;
-  }
-
-  PoundSimulator pound() {
-    return pound;
-  }
-
-  SyncNode node() {
-    return node;
   }
 
   boolean isLeaderReplicatingSessions() {
