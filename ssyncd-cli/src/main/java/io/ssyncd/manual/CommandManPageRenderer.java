@@ -2,10 +2,8 @@ package io.ssyncd.manual;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -30,24 +28,21 @@ final class CommandManPageRenderer {
     this.page = page;
   }
 
-  CommandManPageRenderer appendGlobalOptions(CommandSpec command) {
-    return appendOptions(command.options());
-  }
-
-  CommandManPageRenderer appendOptions(List<OptionSpec> options) {
-    options.forEach(this::appendOption);
-    return this;
+  void appendOptions(List<OptionSpec> options) {
+    for (OptionSpec option : options) {
+      page.appendDefinitionTerm(formatOptionNames(option)).appendText(formatDescription(option));
+    }
   }
 
   /**
    * Appends a command's synopsis, description, options and examples. For a command group, appends
    * each subcommand instead.
    */
-  CommandManPageRenderer appendCommand(CommandLine line) {
+  void appendCommand(CommandLine line) {
     CommandSpec command = line.getCommandSpec();
     if (!line.getSubcommands().isEmpty()) {
       line.getSubcommands().values().forEach(this::appendCommand);
-      return this;
+      return;
     }
     page.appendDefinitionTerm(synopsis(command));
     String[] description = command.usageMessage().description();
@@ -60,11 +55,10 @@ final class CommandManPageRenderer {
     }
     visibleNonInheritedArguments(command).forEach(this::appendArgument);
     appendFooter(command);
-    return this;
   }
 
   /** Appends the footer of a command's help, which contains the examples. */
-  CommandManPageRenderer appendFooter(CommandSpec command) {
+  void appendFooter(CommandSpec command) {
     List<String> verbatim = new ArrayList<>();
     StringBuilder text = new StringBuilder();
     for (String line : command.usageMessage().footer()) {
@@ -87,7 +81,6 @@ final class CommandManPageRenderer {
       page.appendPreformattedBlock(verbatim);
     }
     appendBufferedParagraph(text);
-    return this;
   }
 
   /** Moves an example's trailing explanation to a comment line above it if the line is too wide. */
@@ -101,10 +94,6 @@ final class CommandManPageRenderer {
   private void appendBufferedParagraph(StringBuilder text) {
     page.appendIndentedParagraph(text.toString());
     text.setLength(0);
-  }
-
-  private void appendOption(OptionSpec option) {
-    page.appendDefinitionTerm(formatOptionNames(option)).appendText(formatDescription(option));
   }
 
   private void appendArgument(ArgSpec argument) {
@@ -126,7 +115,7 @@ final class CommandManPageRenderer {
     for (ArgSpec argument : visibleNonInheritedArguments(command)) {
       if (argument instanceof OptionSpec option) {
         String text =
-            longestName(option) + (option.arity().max() > 0 ? " " + option.paramLabel() : "");
+            option.longestName() + (option.arity().max() > 0 ? " " + option.paramLabel() : "");
         out.append(option.required() ? " " + text : " [" + text + "]");
       }
     }
@@ -137,10 +126,6 @@ final class CommandManPageRenderer {
       }
     }
     return out.toString();
-  }
-
-  private static String longestName(OptionSpec option) {
-    return option.longestName();
   }
 
   private static String formatOptionNames(OptionSpec option) {
@@ -160,11 +145,5 @@ final class CommandManPageRenderer {
    */
   private static String stripEnvPlaceholder(String defaultValue) {
     return defaultValue.replaceFirst("^\\$\\{env:[^:}]*:-(.*)}$", "$1");
-  }
-
-  /** Returns the subcommands indexed by name, for callers that list them in a different order. */
-  static Map<String, CommandLine> subcommandsByName(CommandLine line) {
-    return line.getSubcommands().entrySet().stream()
-        .collect(Collectors.toMap(Map.Entry::getKey, Map.Entry::getValue));
   }
 }

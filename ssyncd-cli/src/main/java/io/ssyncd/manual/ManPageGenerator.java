@@ -17,17 +17,6 @@ import picocli.CommandLine;
 
 /** Writes the man pages and shell completions into a {@code share} directory. */
 public final class ManPageGenerator {
-  private static final List<String> ENVIRONMENT =
-      List.of(
-          "SSYNCD_SOCKET",
-          "The path of the daemon's control socket. --socket overrides this variable.",
-          "NO_COLOR",
-          "If this variable is set, output is not coloured. Output that does not go to a terminal"
-              + " is never coloured.",
-          "JAVA_HOME",
-          "The Java installation to use. The default is the java on PATH.",
-          "SSYNCDCTL_JAVA_OPTS",
-          "Additional options for the Java virtual machine.");
 
   private final String date;
   private final String version = new Version().getVersion()[0];
@@ -82,9 +71,9 @@ public final class ManPageGenerator {
             + " single command.");
     CommandManPageRenderer commands = new CommandManPageRenderer(page);
     page.appendSectionHeading("OPTIONS");
-    commands.appendGlobalOptions(line.getCommandSpec());
+    commands.appendOptions(line.getCommandSpec().options());
     page.appendSectionHeading("COMMANDS");
-    Map<String, CommandLine> subcommands = CommandManPageRenderer.subcommandsByName(line);
+    Map<String, CommandLine> subcommands = line.getSubcommands();
     io.ssyncd.ctl.Main.commandNamesByHeading()
         .forEach(
             (words, names) -> {
@@ -100,9 +89,16 @@ public final class ManPageGenerator {
     page.appendText("Further examples are listed under each command above.");
     commands.appendFooter(line.getCommandSpec());
     page.appendSectionHeading("ENVIRONMENT");
-    for (int i = 0; i < ENVIRONMENT.size(); i += 2) {
-      page.appendDefinitionTerm(ENVIRONMENT.get(i)).appendText(ENVIRONMENT.get(i + 1));
-    }
+    page.appendDefinitionTerm("SSYNCD_SOCKET")
+        .appendText("The path of the daemon's control socket. --socket overrides this variable.");
+    page.appendDefinitionTerm("NO_COLOR")
+        .appendText(
+            "If this variable is set, output is not coloured. Output that does not go to a terminal"
+                + " is never coloured.");
+    page.appendDefinitionTerm("JAVA_HOME")
+        .appendText("The Java installation to use. The default is the java on PATH.");
+    page.appendDefinitionTerm("SSYNCDCTL_JAVA_OPTS")
+        .appendText("Additional options for the Java virtual machine.");
     page.appendSectionHeading("FILES");
     page.appendDefinitionTerm("/run/ssyncd/ssyncd.sock").appendText("The control socket.");
     return page.appendSectionHeading("SEE ALSO").appendText("ssyncd(8), ssyncd.conf(5)").toString();

@@ -1,8 +1,6 @@
 package io.ssyncd.manual;
 
-import java.util.ArrayList;
-import java.util.Collections;
-import java.util.List;
+import java.util.Map;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -27,18 +25,13 @@ final class ZshCompletion {
   }
 
   private void appendFunction(CommandLine line, String functionName) {
-    List<String> functions = new ArrayList<>();
-    line.getSubcommands()
-        .forEach(
-            (name, sub) -> {
-              appendFunction(sub, functionName + "_" + name);
-              functions.add(name);
-            });
+    Map<String, CommandLine> subcommands = line.getSubcommands();
+    subcommands.forEach((name, sub) -> appendFunction(sub, functionName + "_" + name));
     CommandSpec command = line.getCommandSpec();
     out.append(functionName).append("() {\n  local state line curcontext=$curcontext\n");
     out.append("  _arguments -C");
     command.options().stream().filter(o -> !o.hidden()).forEach(this::appendOption);
-    if (functions.isEmpty()) {
+    if (subcommands.isEmpty()) {
       command.positionalParameters().stream()
           .filter(p -> !p.hidden())
           .forEach(this::appendParameter);
@@ -47,14 +40,13 @@ final class ZshCompletion {
     }
     out.append(" \\\n    '1: :->verb' '*:: :->words'\n");
     out.append("  case $state in\n    verb)\n      local -a verbs=(\n");
-    line.getSubcommands()
-        .forEach(
-            (name, sub) ->
-                out.append("        ")
-                    .append(shellQuote(name + ":" + shortDescription(sub.getCommandSpec())))
-                    .append('\n'));
+    subcommands.forEach(
+        (name, sub) ->
+            out.append("        ")
+                .append(shellQuote(name + ":" + shortDescription(sub.getCommandSpec())))
+                .append('\n'));
     out.append("      )\n      _describe verb verbs ;;\n    words)\n      case $words[1] in\n");
-    for (String name : functions) {
+    for (String name : subcommands.keySet()) {
       out.append("        ").append(name).append(") ");
       out.append(functionName).append('_').append(name).append(" ;;\n");
     }
@@ -62,38 +54,20 @@ final class ZshCompletion {
   }
 
   private void appendOption(OptionSpec option) {
+    String allNames = String.join(" ", option.names());
+    String description = escapeDescription(shortDescription(option));
+    String argument = option.arity().max() > 0 ? labelAndAction(option) : "";
     for (String name : option.names()) {
-      List<String> others = new ArrayList<>();
-      Collections.addAll(others, option.names());
-      String argument =
-          option.arity().max() > 0
-              ? ":" + escapedParameterLabel(option) + ":" + completionAction(option)
-              : "";
-      out.append(" \\\n    ")
-          .append(
-              shellQuote(
-                  "("
-                      + String.join(" ", others)
-                      + ")"
-                      + name
-                      + "["
-                      + escapeDescription(shortDescription(option))
-                      + "]"
-                      + argument));
+      appendSpec("(%s)%s[%s]%s".formatted(allNames, name, description, argument));
     }
   }
 
   private void appendParameter(PositionalParamSpec parameter) {
-    String where = parameter.arity().max() > 1 ? "*" : parameter.required() ? "" : ":";
-    String spec =
-        where.equals("*")
-            ? "*:" + escapedParameterLabel(parameter) + ":" + completionAction(parameter)
-            : (parameter.index().min() + 1)
-                + where
-                + ":"
-                + escapedParameterLabel(parameter)
-                + ":"
-                + completionAction(parameter);
+    String position = (parameter.index().min() + 1) + (parameter.required() ? "" : ":");
+    appendSpec((parameter.arity().max() > 1 ? "*" : position) + labelAndAction(parameter));
+  }
+
+  private void appendSpec(String spec) {
     out.append(" \\\n    ").append(shellQuote(spec));
   }
 
@@ -109,8 +83,8 @@ final class ZshCompletion {
     return label.matches("FILE|PATH") ? "_files" : label.equals("DIR") ? "_files -/" : " ";
   }
 
-  private static String escapedParameterLabel(ArgSpec argument) {
-    return argument.paramLabel().replace(":", "\\:");
+  private static String labelAndAction(ArgSpec argument) {
+    return ":" + argument.paramLabel().replace(":", "\\:") + ":" + completionAction(argument);
   }
 
   private static String shortDescription(ArgSpec argument) {
