@@ -15,25 +15,20 @@ public final class BalancerSummary {
 
   /** Returns a text such as {@code 2 of 3 balancers: lb1, lb2; lag < 1 s}. */
   public static String describeServing(ClusterView status, UnaryOperator<String> formatName) {
-    List<MemberView> serving = status.members().stream().filter(MemberView::isServing).toList();
+    List<String> serving = StatusSummary.names(status, MemberView::isServing, formatName);
     List<String> unknown =
-        status.members().stream()
-            .filter(member -> !member.witness() && !member.reachable())
-            .map(member -> formatName.apply(member.name()))
-            .toList();
+        StatusSummary.names(status, each -> !each.witness() && !each.reachable(), formatName);
     StringBuilder text =
         new StringBuilder(serving.size() + " of " + countBalancers(status) + " balancers");
     if (!serving.isEmpty()) {
-      text.append(": ")
-          .append(
-              StatusSummary.joinNames(
-                  serving.stream().map(MemberView::name).map(formatName).toList()));
+      text.append(": ").append(StatusSummary.joinNames(serving));
     }
     if (!unknown.isEmpty()) {
       text.append("; unknown: ").append(StatusSummary.joinNames(unknown));
     }
     if (status.quorum()) {
-      serving.stream()
+      status.members().stream()
+          .filter(MemberView::isServing)
           .mapToLong(each -> each.balancer().orElseThrow().lagMs())
           .max()
           .ifPresent(ms -> text.append("; lag ").append(formatLag(ms)));

@@ -2,7 +2,6 @@ package io.ssyncd.cli;
 
 import io.ssyncd.cli.response.StatusResponse;
 import io.ssyncd.cli.response.StatusResponse.ProbeView;
-import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ProbeWarning;
 import java.util.List;
@@ -21,7 +20,7 @@ public record ClientPath(String state, String text) {
   private static final Set<String> FAILED = Set.of("failing", "not-ready");
 
   public static ClientPath of(StatusResponse status) {
-    return of(status.probes(), status.warnings().stream().map(WarningView::toWarning).toList());
+    return of(status.probes(), status.toWarnings());
   }
 
   public static ClientPath of(List<ProbeView> all, List<Warning> warnings) {

@@ -6,6 +6,7 @@ import io.ssyncd.cli.response.MemberView.ComponentReadiness;
 import io.ssyncd.cli.response.MemberView.ReadinessView;
 import io.ssyncd.node.MemberReadiness;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
@@ -44,15 +45,9 @@ public final class ReadinessSummary {
    * without an impact, and limitations that the operator configured deliberately, are ignored.
    */
   public static Optional<ComponentReadiness> worstReadinessProblem(MemberView member) {
-    ComponentReadiness worst = null;
-    for (ComponentReadiness subject : member.readinessPerComponent()) {
-      if (!subject.deliberate()
-          && failoverImpactSeverity(subject)
-              > (worst == null ? 0 : failoverImpactSeverity(worst))) {
-        worst = subject;
-      }
-    }
-    return Optional.ofNullable(worst);
+    return member.readinessPerComponent().stream()
+        .filter(subject -> !subject.deliberate() && failoverImpactSeverity(subject) > 0)
+        .max(Comparator.comparingInt(ReadinessSummary::failoverImpactSeverity));
   }
 
   /**

@@ -4,7 +4,6 @@ import io.ssyncd.cli.response.ClusterView;
 import io.ssyncd.cli.response.FilesStatusResponse.FileSetSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.StatusResponse;
-import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.WarningField;
@@ -12,6 +11,7 @@ import io.ssyncd.node.warning.WarningType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 
@@ -65,26 +65,17 @@ public final class StatusSummary {
     if (status.inSync()) {
       return all == 1 ? "this is the only member" : "all " + all + " members are in sync";
     }
-    List<String> unreachable = new ArrayList<>();
-    List<String> behind = new ArrayList<>();
-    members(status)
-        .forEach(
-            member -> {
-              if (!member.reachable()) {
-                unreachable.add(formatName.apply(member.name()));
-              } else if (member.lagEntries().orElse(1L) > 0) {
-                behind.add(formatName.apply(member.name()));
-              }
-            });
     if (warningsOfType(status, ClusterWarning.DIGEST_DIFFERS).findAny().isPresent()) {
       return "NOT IN SYNC: members hold different records; run ssyncdctl digest";
     }
+    List<String> unreachable = names(status, member -> !member.reachable(), formatName);
     if (!unreachable.isEmpty()) {
       return "NOT IN SYNC: cannot reach " + joinNames(unreachable);
     }
     if (!status.quorum()) {
       return "NOT IN SYNC: no change can be committed without a quorum";
     }
+    List<String> behind = names(status, member -> member.lagEntries().orElse(1L) > 0, formatName);
     return behind.isEmpty()
         ? "NOT IN SYNC"
         : "replicating; the newest changes have not yet reached " + joinNames(behind);
@@ -181,7 +172,12 @@ public final class StatusSummary {
   }
 
   private static Stream<Warning> warningsOfType(ClusterView status, WarningType warningType) {
-    return status.warnings().stream().map(WarningView::toWarning).filter(warningType::matches);
+    return status.toWarnings().stream().filter(warningType::matches);
+  }
+
+  static List<String> names(
+      ClusterView status, Predicate<MemberView> filter, UnaryOperator<String> formatName) {
+    return members(status).filter(filter).map(MemberView::name).map(formatName).toList();
   }
 
   private static Stream<MemberView> members(ClusterView status) {

@@ -1,5 +1,6 @@
 package io.ssyncd.cli.response;
 
+import io.ssyncd.node.Warning;
 import java.util.List;
 import java.util.Optional;
 
@@ -13,6 +14,10 @@ public interface ClusterView {
   List<MemberView> members();
 
   List<WarningView> warnings();
+
+  default List<Warning> toWarnings() {
+    return warnings().stream().map(WarningView::toWarning).toList();
+  }
 
   default boolean isActiveActive() {
     return members().stream().anyMatch(MemberView::isActiveActive);

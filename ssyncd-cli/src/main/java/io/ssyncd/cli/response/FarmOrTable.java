@@ -7,4 +7,11 @@ public interface FarmOrTable {
 
   /** Returns the name of the farm, table or map. */
   String scope();
+
+  /**
+   * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
+   */
+  default String label() {
+    return kind() + " " + scope();
+  }
 }

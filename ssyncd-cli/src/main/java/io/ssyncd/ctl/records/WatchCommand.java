@@ -12,7 +12,6 @@ import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.view.RecordText;
-import io.ssyncd.ctl.view.ReplicationRates;
 import java.util.List;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -66,6 +65,8 @@ public final class WatchCommand extends BaseCommand {
   @Option(names = "--count", paramLabel = "N", description = "Exit after N changes.")
   private long count;
 
+  private long printedCount;
+
   /** Thrown from the item callback to leave the response stream after {@code --count} changes. */
   private static final class ChangeLimitReachedException extends RuntimeException {
     private static final long serialVersionUID = 1L;
@@ -87,34 +88,28 @@ public final class WatchCommand extends BaseCommand {
     if (context.isInteractive()) {
       context.printNotice("ssyncdctl: Waiting for changes. Press Ctrl-C to stop.");
     }
-    long[] seen = new long[1];
     try {
-      return context
-          .sendRequest(
-              request,
-              item -> {
-                context.warnIfSecretSessionKeysSkipped(item);
-                WatchItem change = ResponseJson.read(item, WatchItem.class);
-                if (!change.op().isEmpty()) {
-                  printRecordChange(context, item, change);
-                  if (++seen[0] == count) {
-                    throw new ChangeLimitReachedException();
-                  }
-                }
-              })
-          .exitCode();
+      return context.sendRequest(request, item -> printItem(context, item)).exitCode();
     } catch (ChangeLimitReachedException done) {
       return 0;
     }
   }
 
-  private static void printRecordChange(CliContext context, ObjectNode item, WatchItem change) {
+  private void printItem(CliContext context, ObjectNode item) {
+    context.warnIfSecretSessionKeysSkipped(item);
+    WatchItem change = ResponseJson.read(item, WatchItem.class);
+    if (change.op().isEmpty()) {
+      return;
+    }
     if (context.isJsonOutput()) {
       context.printJsonWithFormatVersion(item);
     } else {
       context.printUtf8(formatRecordChange(change) + "\n");
     }
     context.flush();
+    if (++printedCount == count) {
+      throw new ChangeLimitReachedException();
+    }
   }
 
   static String formatRecordChange(WatchItem change) {
@@ -124,9 +119,7 @@ public final class WatchCommand extends BaseCommand {
         switch (op) {
           case "restored" -> "all records";
           case "clear" ->
-              item.hasFarmOrTableName()
-                  ? ReplicationRates.formatRowLabel(item)
-                  : "all " + item.kind() + " records";
+              item.hasFarmOrTableName() ? item.label() : "all " + item.kind() + " records";
           default -> RecordText.describeLocationAndKey(item);
         };
     String value = op.equals("put") ? ": " + RecordText.describeValue(item) : "";

@@ -9,7 +9,6 @@ import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.client.DaemonStartupWaiter;
 import io.ssyncd.ctl.view.StatusText;
-import io.ssyncd.ctl.view.Verbosity;
 import io.ssyncd.daemon.control.api.ExitCode;
 import java.time.Duration;
 import java.time.Instant;
@@ -60,11 +59,10 @@ public final class StatusCommand extends BaseCommand {
     try {
       DaemonResponse response = fetchStatus(context);
       int rows = all ? Integer.MAX_VALUE : DEFAULT_MAX_ROWS;
-      Verbosity verbosity = verbose ? Verbosity.VERBOSE : Verbosity.NORMAL;
       return context.printResponse(
           response,
           StatusResponse.class,
-          status -> StatusText.format(status, response.exitCode(), Instant.now(), rows, verbosity));
+          status -> StatusText.format(status, response.exitCode(), Instant.now(), rows, verbose));
     } catch (ControlException e) {
       return reportFailure(context, e);
     }

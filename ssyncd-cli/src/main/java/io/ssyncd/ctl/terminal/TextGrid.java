@@ -1,6 +1,7 @@
 package io.ssyncd.ctl.terminal;
 
 import io.ssyncd.cli.TerminalEscaper;
+import java.util.ArrayList;
 import java.util.List;
 
 /**
@@ -21,11 +22,14 @@ public final class TextGrid {
   }
 
   private final List<Column> columns;
-  private final StringBuilder out = new StringBuilder();
+  private final String heading;
+
+  /** The text of each row, with its line endings. */
+  private final List<String> rows = new ArrayList<>();
 
   private TextGrid(List<Column> columns) {
     this.columns = columns;
-    addRow(columns.stream().map(Column::heading).toArray());
+    this.heading = formatRow(columns.stream().map(Column::heading).toArray());
   }
 
   public static TextGrid of(Column... columns) {
@@ -52,7 +56,11 @@ public final class TextGrid {
    * Adds a row. Text that is too wide for its column is abbreviated. A {@code Long} that is too
    * wide is rounded, for example to 1.2M.
    */
-  public TextGrid addRow(Object... cells) {
+  public void addRow(Object... cells) {
+    rows.add(formatRow(cells));
+  }
+
+  private String formatRow(Object[] cells) {
     StringBuilder line = new StringBuilder();
     for (int i = 0; i < columns.size(); i++) {
       Column column = columns.get(i);
@@ -67,35 +75,51 @@ public final class TextGrid {
               ? ColumnFormatter.alignRight(text, column.width())
               : ColumnFormatter.alignLeft(text, column.width()));
     }
-    out.append(line.toString().stripTrailing()).append('\n');
-    return this;
+    return line.toString().stripTrailing() + "\n";
   }
 
   /**
    * Adds a row. If the last cell is too wide for its column, that cell is printed on a separate
    * line.
    */
-  public TextGrid addRowWrappingLastCell(Object... cells) {
+  public void addRowWrappingLastCell(Object... cells) {
     int last = columns.size() - 1;
     String end = String.valueOf(cells[last]);
     if (ColumnFormatter.displayWidth(TerminalEscaper.escape(end)) <= columns.get(last).width()) {
-      return addRow(cells);
+      addRow(cells);
+      return;
     }
     Object[] shortened = cells.clone();
     shortened[last] = "";
-    addRow(shortened);
-    out.append(ColumnFormatter.alignRight(end, ColumnFormatter.MAX_LINE_WIDTH)).append('\n');
-    return this;
+    rows.add(
+        formatRow(shortened)
+            + ColumnFormatter.alignRight(end, ColumnFormatter.MAX_LINE_WIDTH)
+            + "\n");
   }
 
-  /** Adds a line of text that spans all columns. */
-  public TextGrid addLine(String text) {
-    out.append(ColumnFormatter.abbreviate(text, ColumnFormatter.MAX_LINE_WIDTH)).append('\n');
-    return this;
+  public boolean isEmpty() {
+    return rows.isEmpty();
+  }
+
+  /**
+   * Returns the heading, at most {@code maxRows} rows, and a line that counts the omitted rows.
+   *
+   * @param hint ends that line, and says where to find those rows
+   */
+  public String format(int maxRows, String hint) {
+    int shown = Math.min(maxRows, rows.size());
+    return heading
+        + String.join("", rows.subList(0, shown))
+        + formatOmitted(rows.size() - shown, hint);
+  }
+
+  /** Returns the last line of a shortened list, or an empty string unless the count is positive. */
+  public static String formatOmitted(long count, String hint) {
+    return count > 0 ? "and " + count + " more" + hint + "\n" : "";
   }
 
   @Override
   public String toString() {
-    return out.toString();
+    return format(rows.size(), "");
   }
 }

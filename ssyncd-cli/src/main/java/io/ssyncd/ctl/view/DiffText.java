@@ -63,7 +63,7 @@ public final class DiffText {
   }
 
   private static String formatRecordKey(RecordView record) {
-    String scope = record.kind() + " " + TerminalEscaper.escape(record.scope()) + ": ";
+    String scope = TerminalEscaper.escape(record.label()) + ": ";
     if (!record.hasKey()) {
       return scope + record.backendOrClientAddress();
     }

@@ -29,25 +29,19 @@ import java.util.TreeMap;
 public final class FarmAndTableStatusText {
   public static final String HEADING = "FARM, TABLE OR MAP";
 
-  private final StringBuilder out = new StringBuilder();
-  private final StatusResponse status;
-  private final Instant now;
-  private final int maxRows;
+  private FarmAndTableStatusText() {}
 
-  private FarmAndTableStatusText(StatusResponse status, Instant now, int maxRows) {
-    this.status = status;
-    this.now = now;
-    this.maxRows = maxRows;
-  }
-
-  static String format(StatusResponse status, Instant now, int maxRows, Verbosity verbosity) {
-    boolean verbose = verbosity == Verbosity.VERBOSE;
-    FarmAndTableStatusText text = new FarmAndTableStatusText(status, now, maxRows);
-    text.appendFarmAndTableList(verbose);
-    if (verbose) {
-      text.appendLastWriteResults();
-    }
-    return text.out.toString();
+  static String format(StatusResponse status, Instant now, int maxRows, boolean verbose) {
+    List<StatusRow> rows = buildRows(status);
+    rows.sort(
+        Comparator.comparing(StatusRow::hasProblem)
+            .reversed()
+            .thenComparing(Comparator.comparing(StatusRow::recordCount).reversed())
+            .thenComparing(StatusRow::name));
+    return verbose
+        ? formatUnlessEmpty(buildDetailTable(rows, now), maxRows)
+            + formatLastWriteResults(status, maxRows)
+        : formatUnlessEmpty(buildSummaryTable(rows), maxRows);
   }
 
   /**
@@ -70,22 +64,8 @@ public final class FarmAndTableStatusText {
     }
   }
 
-  private void appendFarmAndTableList(boolean verbose) {
-    List<StatusRow> rows = buildRows();
-    if (rows.isEmpty()) {
-      return;
-    }
-    rows.sort(
-        Comparator.comparing(StatusRow::hasProblem)
-            .reversed()
-            .thenComparing(Comparator.comparing(StatusRow::recordCount).reversed())
-            .thenComparing(StatusRow::name));
-    List<StatusRow> shown = rows.subList(0, Math.min(maxRows, rows.size()));
-    TextGrid grid = verbose ? buildDetailTable(shown) : buildSummaryTable(shown);
-    if (rows.size() > maxRows) {
-      grid.addLine("and " + (rows.size() - maxRows) + " more; see ssyncdctl status --all");
-    }
-    out.append('\n').append(grid);
+  private static String formatUnlessEmpty(TextGrid grid, int maxRows) {
+    return grid.isEmpty() ? "" : "\n" + grid.format(maxRows, StatusText.SEE_ALL);
   }
 
   private static TextGrid buildSummaryTable(List<StatusRow> rows) {
@@ -115,7 +95,7 @@ public final class FarmAndTableStatusText {
     return row.localWriteStatus().state().equalsIgnoreCase("PARTIAL") ? "INCOMPLETE" : "OK";
   }
 
-  private TextGrid buildDetailTable(List<StatusRow> rows) {
+  private static TextGrid buildDetailTable(List<StatusRow> rows, Instant now) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn(HEADING, 26),
@@ -135,7 +115,7 @@ public final class FarmAndTableStatusText {
           row.name(),
           row.recordCount(),
           source.connected() ? "up" : "DOWN",
-          formatReplicationState(source),
+          formatReplicationState(source.ingesting(), source.started()),
           row.localWriteStatus().state(),
           source.events(),
           TimeText.formatAgo(row.localWriteStatus().lastWrite().orElse(""), now));
@@ -160,17 +140,17 @@ public final class FarmAndTableStatusText {
     String kind = statusEntry.kind();
     return coversAllTablesOrMaps(statusEntry)
         ? kind + " (" + RecordKindLabels.forRecordKind(kind).allFarmsOrTablesLabel() + ")"
-        : ReplicationRates.formatRowLabel(statusEntry);
+        : statusEntry.label();
   }
 
-  private static String formatReplicationState(IngestStatusView source) {
-    if (source.ingesting()) {
+  static String formatReplicationState(boolean ingesting, boolean started) {
+    if (ingesting) {
       return "yes";
     }
-    return source.started() ? "no" : "stopped";
+    return started ? "no" : "stopped";
   }
 
-  private List<StatusRow> buildRows() {
+  private static List<StatusRow> buildRows(StatusResponse status) {
     Map<String, Long> unlistedCounts = new TreeMap<>();
     Map<String, Map<String, Long>> sessions = status.sessions();
     for (Map.Entry<String, Map<String, Long>> kind : sessions.entrySet()) {
@@ -184,7 +164,7 @@ public final class FarmAndTableStatusText {
     for (int i = 0; i < sources.size(); i++) {
       IngestStatusView source = sources.get(i);
       String kind = source.kind();
-      String name = ReplicationRates.formatRowLabel(source);
+      String name = source.label();
       Long records = unlistedCounts.remove(name);
       // One ingest status may cover all xt_recent tables or all nftables maps. Its row then shows
       // their total record count.
@@ -204,9 +184,9 @@ public final class FarmAndTableStatusText {
   }
 
   /**
-   * Appends the result of the last write to each farm, table or map, followed by any write errors.
+   * Returns the result of the last write to each farm, table or map, followed by any write errors.
    */
-  private void appendLastWriteResults() {
+  private static String formatLastWriteResults(StatusResponse status, int maxRows) {
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("LAST WRITE", 20),
@@ -216,30 +196,20 @@ public final class FarmAndTableStatusText {
             TextGrid.rightAlignedColumn("REMOVED", 7),
             TextGrid.rightAlignedColumn("REFUSED", 7),
             TextGrid.rightAlignedColumn("MISMATCH", 8));
-    int rows = 0;
+    StringBuilder errors = new StringBuilder();
     for (LocalWriteStatus sink : status.sinks()) {
       for (WriteReportView report : sink.lastReport()) {
-        if (rows++ < maxRows) {
-          grid.addRow(
-              TimeText.formatTimestamp(sink.lastWrite().orElse("")),
-              ReplicationRates.formatRowLabel(report),
-              report.applied(),
-              report.unchanged(),
-              report.removed(),
-              report.refused(),
-              report.mismatched());
-        }
+        grid.addRow(
+            TimeText.formatTimestamp(sink.lastWrite().orElse("")),
+            report.label(),
+            report.applied(),
+            report.unchanged(),
+            report.removed(),
+            report.refused(),
+            report.mismatched());
       }
-    }
-    if (rows > maxRows) {
-      grid.addLine("and " + (rows - maxRows) + " more; see ssyncdctl status --all");
-    }
-    if (rows > 0) {
-      out.append('\n').append(grid);
-    }
-    for (LocalWriteStatus sink : status.sinks()) {
       if (sink.lastError().isPresent()) {
-        out.append(
+        errors.append(
             WordWrapper.paragraph(
                 "Writing "
                     + formatFarmOrTableName(sink)
@@ -249,5 +219,6 @@ public final class FarmAndTableStatusText {
                     + sink.lastError().get()));
       }
     }
+    return formatUnlessEmpty(grid, maxRows) + errors;
   }
 }

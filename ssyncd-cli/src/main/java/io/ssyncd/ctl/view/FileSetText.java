@@ -142,24 +142,22 @@ public final class FileSetText {
   public static String formatHistory(FilesHistoryResponse history) {
     long current = history.current().orElse(0L);
     StringBuilder out = new StringBuilder();
-    int rows = 0;
-    for (FileSetVersionView version : history.versions()) {
-      if (rows++ < MAX_ROWS) {
-        String note = version.note();
-        String reason = version.why().orElse("");
-        out.append(
-            WordWrapper.wrap(
-                ColumnFormatter.alignRight(Long.toString(version.number()), 10)
-                    + "  "
-                    + TimeText.formatTimestamp(version.at())
-                    + "  "
-                    + ColumnFormatter.alignLeft(version.author(), 12)
-                    + " ",
-                " ".repeat(14),
-                formatVersionState(version, current)
-                    + (note.isEmpty() ? "" : "; " + note)
-                    + (reason.isEmpty() ? "" : ": " + reason)));
-      }
+    int rows = history.versions().size();
+    for (FileSetVersionView version : history.versions().stream().limit(MAX_ROWS).toList()) {
+      String note = version.note();
+      String reason = version.why().orElse("");
+      out.append(
+          WordWrapper.wrap(
+              ColumnFormatter.alignRight(Long.toString(version.number()), 10)
+                  + "  "
+                  + TimeText.formatTimestamp(version.at())
+                  + "  "
+                  + ColumnFormatter.alignLeft(version.author(), 12)
+                  + " ",
+              " ".repeat(14),
+              formatVersionState(version, current)
+                  + (note.isEmpty() ? "" : "; " + note)
+                  + (reason.isEmpty() ? "" : ": " + reason)));
     }
     if (rows > MAX_ROWS) {
       out.append("and ")

@@ -10,6 +10,8 @@ import java.util.Optional;
 
 /** Formats the member list as a text table that fits 80 columns. */
 public final class MembersText {
+  static final String SEE_MEMBERS = "; see ssyncdctl members";
+
   private MembersText() {}
 
   public static String format(List<MemberView> members) {
@@ -43,7 +45,6 @@ public final class MembersText {
    * @param withReadiness shows readiness instead of reachability, and narrows the address
    */
   static String formatBalancers(ClusterView status, int maxRows, boolean withReadiness) {
-    List<MemberView> members = status.members();
     TextGrid grid =
         TextGrid.of(
             TextGrid.leftAlignedColumn("MEMBER", 14),
@@ -54,7 +55,7 @@ public final class MembersText {
             TextGrid.leftAlignedColumn("CLIENTS", 12),
             TextGrid.leftAlignedColumn("LAG", 8),
             TextGrid.leftAlignedColumn("ADDRESS", withReadiness ? 21 : 29));
-    for (MemberView member : members.subList(0, Math.min(maxRows, members.size()))) {
+    for (MemberView member : status.members()) {
       String up = member.reachable() ? "yes" : "NO";
       grid.addRowWrappingLastCell(
           member.name(),
@@ -64,10 +65,7 @@ public final class MembersText {
           BalancerSummary.describeLag(status, member),
           member.address());
     }
-    if (members.size() > maxRows) {
-      grid.addLine("and " + (members.size() - maxRows) + " more; see ssyncdctl members");
-    }
-    return grid.toString();
+    return grid.format(maxRows, SEE_MEMBERS);
   }
 
   static String roleLabel(MemberView member) {

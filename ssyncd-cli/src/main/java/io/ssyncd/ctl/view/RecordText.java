@@ -18,7 +18,7 @@ public final class RecordText {
    * client}.
    */
   public static String describeLocationAndKey(RecordView record) {
-    String scope = ReplicationRates.formatRowLabel(record);
+    String scope = record.label();
     if (record.hasListener()) {
       return scope
           + ", "

@@ -1,6 +1,5 @@
 package io.ssyncd.ctl.view;
 
-import io.ssyncd.cli.response.FarmOrTable;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.cli.response.TopResponse.FeedView;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
@@ -26,26 +25,18 @@ public record ReplicationRates(
     Duration interval = Duration.between(Instant.parse(before.at()), Instant.parse(after.at()));
     double seconds = Math.max(1e-3, interval.toNanos() / 1e9);
     Map<String, Long> earlier = new HashMap<>();
-    before.feeds().forEach(feed -> earlier.put(formatRowLabel(feed), feed.events()));
+    before.feeds().forEach(feed -> earlier.put(feed.label(), feed.events()));
     Map<String, Double> events = new HashMap<>();
     for (FeedView feed : after.feeds()) {
       long now = feed.events();
       events.put(
-          formatRowLabel(feed),
-          increasePerSecond(earlier.getOrDefault(formatRowLabel(feed), now), now, seconds));
+          feed.label(), increasePerSecond(earlier.getOrDefault(feed.label(), now), now, seconds));
     }
     return new ReplicationRates(
         interval,
         increasePerSecond(before.appliedIndex(), after.appliedIndex(), seconds),
         increasePerSecond(before.changes(), after.changes(), seconds),
         events);
-  }
-
-  /**
-   * Returns the record kind followed by the name of the farm, table or map, such as "http shop".
-   */
-  public static String formatRowLabel(FarmOrTable scopeView) {
-    return scopeView.kind() + " " + scopeView.scope();
   }
 
   public double totalEventsPerSecond() {

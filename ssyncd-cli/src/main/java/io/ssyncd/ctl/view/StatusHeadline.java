@@ -6,7 +6,6 @@ import io.ssyncd.cli.StatusSummary;
 import io.ssyncd.cli.response.MemberView;
 import io.ssyncd.cli.response.MemberView.ComponentReadiness;
 import io.ssyncd.cli.response.StatusResponse;
-import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.node.MemberReadiness;
@@ -67,9 +66,7 @@ final class StatusHeadline {
     if (status.warnings().stream().anyMatch(each -> INCOMPLETE_CHECKS.contains(each.code()))) {
       sentences.add("The notices below name what is not checked or not replicated.");
     }
-    if (status.warnings().stream()
-        .map(WarningView::toWarning)
-        .anyMatch(HaproxyWarning.HAPROXY_HOLD_MISSING::matches)) {
+    if (status.toWarnings().stream().anyMatch(HaproxyWarning.HAPROXY_HOLD_MISSING::matches)) {
       sentences.add("A reload of HAProxy can move clients or skip bans, as a notice below says.");
     }
     if (!status.datasets().isEmpty()) {
@@ -86,9 +83,7 @@ final class StatusHeadline {
     if (status.members().isEmpty()) {
       return "This member is not participating in its cluster. The warnings below give the reason.";
     }
-    if (status.warnings().stream()
-        .map(WarningView::toWarning)
-        .anyMatch(StatusHeadline::isOutside)) {
+    if (status.toWarnings().stream().anyMatch(StatusHeadline::isOutside)) {
       return "This member replicates no changes. A member cannot vote yet, or its peers refuse it."
           + " The warnings below say what it waits for.";
     }
@@ -149,8 +144,7 @@ final class StatusHeadline {
   /** A warning without a member is about the responding daemon. */
   private static String nameMembersWithFaults(StatusResponse status) {
     List<String> names =
-        status.warnings().stream()
-            .map(WarningView::toWarning)
+        status.toWarnings().stream()
             .filter(warning -> WarningCatalogue.severityOf(warning).makesMemberUnhealthy())
             .map(warning -> warning.fields().getOrDefault(WarningField.MEMBER.key(), status.node()))
             .distinct()

@@ -33,6 +33,8 @@ public final class StatusText {
    */
   private static final int TRACK_FAULT = -254;
 
+  static final String SEE_ALL = "; see ssyncdctl status --all";
+
   private static final int ADDRESS_WIDTH = 30;
 
   /** A serving member advances the time of its last service every 5 s. */
@@ -53,10 +55,10 @@ public final class StatusText {
    * Formats the daemon's response to {@code ssyncdctl status} as text.
    *
    * @param maxRows the maximum number of rows in a table
+   * @param verbose also shows Raft log indexes, internal states and write counts
    */
   public static String format(
-      StatusResponse status, int exitCode, Instant now, int maxRows, Verbosity verbosity) {
-    boolean verbose = verbosity == Verbosity.VERBOSE;
+      StatusResponse status, int exitCode, Instant now, int maxRows, boolean verbose) {
     StatusText text = new StatusText(status, now, maxRows);
     text.out.append(WordWrapper.paragraph(StatusHeadline.format(status, exitCode))).append('\n');
     text.appendSummary();
@@ -75,7 +77,7 @@ public final class StatusText {
         text.appendLogPositionTable();
       }
     }
-    text.out.append(FarmAndTableStatusText.format(status, now, maxRows, verbosity));
+    text.out.append(FarmAndTableStatusText.format(status, now, maxRows, verbose));
     if (verbose) {
       text.appendStandbySyncLag();
     }
@@ -276,21 +278,15 @@ public final class StatusText {
             TextGrid.leftAlignedColumn("READINESS", 11),
             TextGrid.leftAlignedColumn("LAST CONTACT", 12),
             TextGrid.leftAlignedColumn("ADDRESS", ADDRESS_WIDTH));
-    int rows = 0;
     for (MemberView member : status.members()) {
-      if (rows++ < maxRows) {
-        grid.addRowWrappingLastCell(
-            member.name(),
-            MembersText.roleLabel(member),
-            ReadinessSummary.formatFailoverReadiness(member),
-            formatLastContact(member),
-            member.address());
-      }
+      grid.addRowWrappingLastCell(
+          member.name(),
+          MembersText.roleLabel(member),
+          ReadinessSummary.formatFailoverReadiness(member),
+          formatLastContact(member),
+          member.address());
     }
-    if (rows > maxRows) {
-      grid.addLine("and " + (rows - maxRows) + " more; see ssyncdctl members");
-    }
-    out.append('\n').append(grid);
+    out.append('\n').append(grid.format(maxRows, MembersText.SEE_MEMBERS));
   }
 
   private String formatLastContact(MemberView member) {
@@ -309,16 +305,13 @@ public final class StatusText {
             TextGrid.rightAlignedColumn("APPLIED INDEX", 14),
             TextGrid.rightAlignedColumn("LAG ENTRIES", 12),
             TextGrid.rightAlignedColumn("LAG MS", 8));
-    int rows = 0;
-    for (MemberView member : status.members()) {
-      if (rows++ < maxRows) {
-        grid.addRow(
-            member.name(),
-            member.state().orElse("-"),
-            MembersText.numberOrDash(member.appliedIndex()),
-            MembersText.lagOrDash(member, member.lagEntries()),
-            MembersText.lagOrDash(member, member.lagMs()));
-      }
+    for (MemberView member : status.members().stream().limit(maxRows).toList()) {
+      grid.addRow(
+          member.name(),
+          member.state().orElse("-"),
+          MembersText.numberOrDash(member.appliedIndex()),
+          MembersText.lagOrDash(member, member.lagEntries()),
+          MembersText.lagOrDash(member, member.lagMs()));
     }
     out.append('\n').append(grid);
   }
@@ -326,11 +319,7 @@ public final class StatusText {
   private void appendExpectedFailoverImpacts() {
     List<String> costs = ReadinessSummary.expectedFailoverImpacts(status);
     costs.stream().limit(maxRows).forEach(cost -> out.append(WordWrapper.paragraph(cost)));
-    if (costs.size() > maxRows) {
-      out.append("and ")
-          .append(costs.size() - maxRows)
-          .append(" more; see ssyncdctl status --all\n");
-    }
+    out.append(TextGrid.formatOmitted(costs.size() - maxRows, SEE_ALL));
   }
 
   /** Appends how far each of a follower's proxies and kernel tables lags behind the log. */

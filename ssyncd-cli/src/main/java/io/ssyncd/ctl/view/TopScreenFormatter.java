@@ -12,10 +12,10 @@ import io.ssyncd.cli.response.RecordView;
 import io.ssyncd.cli.response.TopResponse;
 import io.ssyncd.cli.response.TopResponse.FeedView;
 import io.ssyncd.cli.response.TopResponse.RecordCountPerBackend;
-import io.ssyncd.cli.response.WarningView;
 import io.ssyncd.ctl.terminal.ColumnFormatter;
 import io.ssyncd.ctl.terminal.TextGrid;
 import io.ssyncd.ctl.terminal.TimeText;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.warning.WarningGroups;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -57,8 +57,7 @@ public final class TopScreenFormatter {
     List<TopScreenRow> feeds = text.buildRowsSortedByRecordCount();
     int backends = top.backends().size();
     int half = Math.max(MIN_ROWS, left / 2 - 2);
-    int feedRows = Math.min(feeds.size(), Math.max(half, left - backends - 4));
-    text.appendFarmAndTableList(feeds, feedRows);
+    text.appendFarmAndTableList(feeds, Math.max(half, left - backends - 4));
     text.appendBackendTable(
         Math.max(
             MIN_ROWS,
@@ -72,7 +71,11 @@ public final class TopScreenFormatter {
   }
 
   private void appendLine(String text) {
-    out.append(ColumnFormatter.abbreviate(text, ColumnFormatter.MAX_LINE_WIDTH)).append('\n');
+    out.append(formatLine(text));
+  }
+
+  private static String formatLine(String text) {
+    return ColumnFormatter.abbreviate(text, ColumnFormatter.MAX_LINE_WIDTH) + "\n";
   }
 
   private void appendHeader() {
@@ -100,8 +103,7 @@ public final class TopScreenFormatter {
             + ReplicationRates.formatRate(rates.totalEventsPerSecond())
             + " local events");
     List<String> causes =
-        WarningGroups.groupByCause(top.warnings().stream().map(WarningView::toWarning).toList())
-            .stream()
+        WarningGroups.groupByCause(top.toWarnings()).stream()
             .map(group -> WarningGroups.originalCodeOf(group.get(0)))
             .distinct()
             .toList();
@@ -124,23 +126,17 @@ public final class TopScreenFormatter {
             TextGrid.rightAlignedColumn("APPLIED", 12),
             TextGrid.rightAlignedColumn("LAG", 8),
             TextGrid.rightAlignedColumn("LAG MS", 8));
-    int rows = 0;
     for (MemberView member : top.members()) {
-      if (rows++ < MAX_MEMBERS) {
-        grid.addRow(
-            member.name(),
-            MembersText.roleLabel(member),
-            ReadinessSummary.formatFailoverReadiness(member),
-            member.state().orElse("-"),
-            MembersText.numberOrDash(member.appliedIndex()),
-            MembersText.lagOrDash(member, member.lagEntries()),
-            MembersText.lagOrDash(member, member.lagMs()));
-      }
+      grid.addRow(
+          member.name(),
+          MembersText.roleLabel(member),
+          ReadinessSummary.formatFailoverReadiness(member),
+          member.state().orElse("-"),
+          MembersText.numberOrDash(member.appliedIndex()),
+          MembersText.lagOrDash(member, member.lagEntries()),
+          MembersText.lagOrDash(member, member.lagMs()));
     }
-    if (rows > MAX_MEMBERS) {
-      grid.addLine("and " + (rows - MAX_MEMBERS) + " more");
-    }
-    out.append(grid);
+    out.append(grid.format(MAX_MEMBERS, ""));
   }
 
   /**
@@ -155,10 +151,10 @@ public final class TopScreenFormatter {
 
   private List<TopScreenRow> buildRowsSortedByRecordCount() {
     Map<String, FeedView> feeds = new HashMap<>();
-    top.feeds().forEach(feed -> feeds.put(ReplicationRates.formatRowLabel(feed), feed));
+    top.feeds().forEach(feed -> feeds.put(feed.label(), feed));
     List<TopScreenRow> all = new ArrayList<>();
     for (FarmOrTableRecordCount scope : top.scopes()) {
-      FeedView feed = feeds.remove(ReplicationRates.formatRowLabel(scope));
+      FeedView feed = feeds.remove(scope.label());
       all.add(new TopScreenRow(scope, scope.records(), feed));
     }
     for (FeedView feed : feeds.values()) {
@@ -172,16 +168,12 @@ public final class TopScreenFormatter {
     }
     all.sort(
         Comparator.comparing((TopScreenRow row) -> -row.recordCount())
-            .thenComparing(row -> ReplicationRates.formatRowLabel(row.scope())));
+            .thenComparing(row -> row.scope().label()));
     return all;
   }
 
   private long totalRecordsOfKind(String kind) {
-    long total = 0;
-    for (FarmOrTableRecordCount scope : top.scopes()) {
-      total += scope.kind().equals(kind) ? scope.records() : 0;
-    }
-    return total;
+    return Lists.sum(top.scopes(), scope -> scope.kind().equals(kind) ? scope.records() : 0);
   }
 
   /**
@@ -207,23 +199,22 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("LINK", 6),
             TextGrid.leftAlignedColumn("INGEST", 7),
             TextGrid.rightAlignedColumn("EVENTS/S", 12));
-    for (TopScreenRow row : rows.subList(0, Math.min(maxRows, rows.size()))) {
+    for (TopScreenRow row : rows) {
       FeedView feed = row.ingestStatus();
 
       grid.addRow(
           FarmAndTableStatusText.formatFarmOrTableName(row.scope()),
           row.recordCount(),
           feed == null ? "" : feed.connected() ? "up" : "DOWN",
-          feed == null ? "" : feed.ingesting() ? "yes" : feed.started() ? "no" : "stopped",
+          feed == null
+              ? ""
+              : FarmAndTableStatusText.formatReplicationState(feed.ingesting(), feed.started()),
           feed != null
               ? ReplicationRates.formatRate(
-                  rates
-                      .eventsPerSecondByFarmOrTable()
-                      .getOrDefault(ReplicationRates.formatRowLabel(feed), 0.0))
+                  rates.eventsPerSecondByFarmOrTable().getOrDefault(feed.label(), 0.0))
               : "");
     }
-    out.append(grid);
-    appendOmittedRowCount(rows.size() - maxRows);
+    out.append(grid.format(maxRows, ""));
   }
 
   private void appendBackendTable(int maxRows) {
@@ -238,45 +229,29 @@ public final class TopScreenFormatter {
             TextGrid.leftAlignedColumn("SERVICE", 16),
             TextGrid.leftAlignedColumn(headingForBackendColumn(backends), 24),
             TextGrid.rightAlignedColumn("RECORDS", 8));
-    int rows = 0;
-    for (RecordCountPerBackend count : backends) {
+    for (RecordCountPerBackend count : backends.stream().limit(maxRows).toList()) {
       RecordView backend = count.location();
-      if (rows++ < maxRows) {
-        grid.addRow(
-            backend.scope(),
-            backend.hasListenerPort() ? Long.toString(backend.listenerPort()) : "-",
-            !backend.hasService()
-                ? ""
-                : backend.isServiceConfiguredLocally()
-                    ? SessionLocationText.serviceLabel(backend)
-                    : "not on this host",
-            SessionLocationText.backendLabel(backend),
-            count.sessions());
-      }
+      grid.addRow(
+          backend.scope(),
+          backend.hasListenerPort() ? Long.toString(backend.listenerPort()) : "-",
+          !backend.hasService()
+              ? ""
+              : backend.isServiceConfiguredLocally()
+                  ? SessionLocationText.serviceLabel(backend)
+                  : "not on this host",
+          SessionLocationText.backendLabel(backend),
+          count.sessions());
     }
     out.append(grid);
-    appendOmittedRowCount(rows - maxRows + top.moreBackends());
-  }
-
-  private void appendOmittedRowCount(long count) {
-    if (count > 0) {
-      out.append("and ").append(count).append(" more\n");
-    }
+    out.append(TextGrid.formatOmitted(backends.size() - maxRows + top.moreBackends(), ""));
   }
 
   private String formatRecentLeaderChangeList() {
     StringBuilder text = new StringBuilder();
-    int rows = 0;
-    for (LeaderChangeView change : top.failovers()) {
-      if (rows++ < MAX_FAILOVERS) {
-        text.append(rows == 1 ? "RECENT LEADER CHANGES\n" : "");
-        text.append(
-                ColumnFormatter.abbreviate(
-                    formatLeaderChange(change), ColumnFormatter.MAX_LINE_WIDTH))
-            .append('\n');
-      }
+    for (LeaderChangeView change : top.failovers().stream().limit(MAX_FAILOVERS).toList()) {
+      text.append(formatLine(formatLeaderChange(change)));
     }
-    return text.toString();
+    return text.isEmpty() ? "" : "RECENT LEADER CHANGES\n" + text;
   }
 
   private static String formatLeaderChange(LeaderChangeView change) {

@@ -57,7 +57,7 @@ class DatasetTextTest {
                 0,
                 Instant.EPOCH,
                 10,
-                Verbosity.NORMAL))
+                /* verbose= */ false))
         .containsIgnoringWhitespaces(
             "Dataset www: live on lb1; lb2 up to date, 4 s old; lb3 behind, 6 d 0 h old,"
                 + " unreachable;",

@@ -146,7 +146,7 @@ class LayoutsTest {
 
   private static String text(ObjectNode status, int exit) {
     return StatusText.format(
-        ResponseJson.read(status, StatusResponse.class), exit, NOW, 10, Verbosity.NORMAL);
+        ResponseJson.read(status, StatusResponse.class), exit, NOW, 10, /* verbose= */ false);
   }
 
   private static ObjectNode member(ObjectNode status, int index) {
@@ -355,7 +355,7 @@ class LayoutsTest {
                 ExitCode.OK,
                 NOW,
                 10,
-                Verbosity.VERBOSE))
+                /* verbose= */ true))
         .contains("INGESTING", "VERIFIED", "term 3, epoch 88", "index 912", "4 min ago");
     assertFits80Columns(text);
   }
@@ -392,7 +392,7 @@ class LayoutsTest {
             ExitCode.DEGRADED,
             NOW,
             Integer.MAX_VALUE,
-            Verbosity.VERBOSE));
+            /* verbose= */ true));
     assertFits80Columns(
         MembersText.format(ResponseJson.read(status, StatusResponse.class).members()));
     String some = text(status, ExitCode.OK);

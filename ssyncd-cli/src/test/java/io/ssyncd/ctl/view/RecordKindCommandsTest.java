@@ -116,7 +116,7 @@ class RecordKindCommandsTest {
                 ResponseJson.read(status, StatusResponse.class),
                 Instant.EPOCH,
                 10,
-                Verbosity.VERBOSE))
+                /* verbose= */ true))
         .contains("\nhttp * ", "recent (all tables) ", "nft (all maps) ", "custom (all tables) ");
   }
 
