@@ -2,6 +2,7 @@ package io.ssyncd.ctl;
 
 import io.ssyncd.cli.UsageErrorHandler;
 import io.ssyncd.cli.Version;
+import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.args.OverrideKindText;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.CliContext.Format;
@@ -12,6 +13,7 @@ import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -149,6 +151,7 @@ public final class Main implements Runnable, CliContext.Provider {
     CommandLine line = new CommandLine(this);
     commandClasses.forEach(line::addSubcommand);
     line.setResourceBundle(new OverrideKindText.HelpVariables());
+    line.registerConverter(Duration.class, new DurationArgument());
     line.setCaseInsensitiveEnumValuesAllowed(true);
     // Disable picocli's expansion of @FILE arguments. A user who may run ssyncdctl through sudo
     // could otherwise read any file from the error messages.

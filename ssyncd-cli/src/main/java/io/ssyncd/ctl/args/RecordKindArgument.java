@@ -1,7 +1,6 @@
 package io.ssyncd.ctl.args;
 
 import io.ssyncd.session.Kind;
-import java.util.Arrays;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
@@ -39,14 +38,14 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
 
   private RecordKindArgument(Stream<String> more) {
     Stream<String> builtInKinds =
-        allKindNames().stream().filter(word -> !word.equals(Kind.CUSTOM.word()));
+        Stream.of(Kind.values()).filter(kind -> kind != Kind.CUSTOM).map(Kind::word);
     this.completions = Stream.concat(builtInKinds, more).toList();
   }
 
   @Override
   public String convert(String typed) {
     String word = typed.toLowerCase(Locale.ROOT);
-    if (completions.contains(word) || allKindNames().contains(word)) {
+    if (completions.contains(word) || word.equals(Kind.CUSTOM.word())) {
       return word;
     }
     throw new TypeConversionException(
@@ -60,14 +59,6 @@ public class RecordKindArgument implements ITypeConverter<String>, Iterable<Stri
   @Override
   public Iterator<String> iterator() {
     return completions.iterator();
-  }
-
-  /**
-   * Returns the command-line names of all record kinds, such as {@code http}, including kinds that
-   * are not built into ssyncd.
-   */
-  static List<String> allKindNames() {
-    return Arrays.stream(Kind.values()).map(Kind::word).toList();
   }
 
   /** Accepts a record kind or the word {@code mode}, as in {@code ssyncdctl show mode}. */

@@ -3,7 +3,6 @@ package io.ssyncd.ctl.cluster;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.HandoverResponses.DrainResponse;
-import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -46,7 +45,6 @@ public final class DrainCommand extends BaseCommand {
       names = "--timeout",
       paramLabel = "DURATION",
       defaultValue = "60s",
-      converter = DurationArgument.class,
       description =
           "How long to wait for another member to take over, such as 5m (default:"
               + " ${DEFAULT-VALUE}).")

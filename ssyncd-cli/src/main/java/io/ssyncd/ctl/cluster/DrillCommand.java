@@ -1,7 +1,6 @@
 package io.ssyncd.ctl.cluster;
 
 import io.ssyncd.cli.response.DrillResponse;
-import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -45,7 +44,6 @@ public final class DrillCommand extends BaseCommand {
       names = "--timeout",
       paramLabel = "DURATION",
       defaultValue = "60s",
-      converter = DurationArgument.class,
       description =
           "How long to wait for a standby that is catching up (default: ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ofSeconds(60);

@@ -2,7 +2,6 @@ package io.ssyncd.ctl.cluster;
 
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.HandoverResponses.SwitchResponse;
-import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -76,7 +75,6 @@ public final class SwitchCommand extends BaseCommand {
       names = "--timeout",
       paramLabel = "DURATION",
       defaultValue = "60s",
-      converter = DurationArgument.class,
       description =
           "How long to wait for a successor that is catching up (default: ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ofSeconds(60);

@@ -1,7 +1,6 @@
 package io.ssyncd.ctl.records;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -62,7 +61,6 @@ public final class ImportCommand extends BaseCommand {
         names = "--for",
         required = true,
         paramLabel = "DURATION",
-        converter = DurationArgument.class,
         description = "Keep importing new changes for this duration, such as 90s, 10m or 2h.")
     private @Nullable Duration time;
   }

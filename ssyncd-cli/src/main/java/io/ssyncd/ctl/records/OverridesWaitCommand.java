@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.OverridesWaitResponse;
 import io.ssyncd.cli.response.OverridesWaitResponse.Balancer;
-import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -93,7 +92,6 @@ final class OverridesWaitCommand extends BaseCommand {
       names = "--timeout",
       paramLabel = "DURATION",
       defaultValue = "5m",
-      converter = DurationArgument.class,
       description = "How long to wait, or 0 to ask once (default: ${DEFAULT-VALUE}).")
   private Duration timeout = Duration.ZERO;
 
