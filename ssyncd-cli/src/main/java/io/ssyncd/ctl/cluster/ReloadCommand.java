@@ -5,7 +5,6 @@ import io.ssyncd.cli.response.ReloadResponse;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
-import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Command;
 
@@ -50,10 +49,8 @@ public final class ReloadCommand extends BaseCommand {
   }
 
   private static void appendKeyList(StringBuilder out, String label, List<String> keys) {
-    List<String> all = new ArrayList<>();
-    keys.forEach(key -> all.add(TerminalEscaper.escape(key)));
-    if (!all.isEmpty()) {
-      out.append(label).append(String.join(", ", all)).append('\n');
+    if (!keys.isEmpty()) {
+      out.append(label).append(TerminalEscaper.escape(String.join(", ", keys))).append('\n');
     }
   }
 }

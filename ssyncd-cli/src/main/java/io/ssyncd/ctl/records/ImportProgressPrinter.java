@@ -9,6 +9,7 @@ import io.ssyncd.cli.response.ResponseJson;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlClient;
 import io.ssyncd.ctl.terminal.Terminal;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
 import java.io.IOException;
@@ -124,11 +125,7 @@ public final class ImportProgressPrinter implements ControlClient.ItemListener, 
   }
 
   private static long sumRecordCountsOfKind(ImportResponse report, String kind) {
-    long count = 0;
-    for (RecordCountView scope : report.scopes()) {
-      count += scope.kind().equals(kind) ? scope.count() : 0;
-    }
-    return count;
+    return Lists.sum(report.scopes(), scope -> scope.kind().equals(kind) ? scope.count() : 0);
   }
 
   static List<String> formatReport(ImportResponse report) {

@@ -1,7 +1,5 @@
 package io.ssyncd.ctl.records;
 
-import static java.util.stream.Collectors.joining;
-
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.FarmOrTableRecordCount;
@@ -14,6 +12,7 @@ import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
 import io.ssyncd.ctl.client.DaemonResponse;
 import io.ssyncd.ctl.terminal.Terminal;
+import io.ssyncd.log.collect.Lists;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -155,22 +154,16 @@ public final class PurgeCommand extends BaseCommand {
   }
 
   static String formatRecordCounts(List<FarmOrTableRecordCount> scopes, String noun) {
-    long sum = 0;
-    StringBuilder countsByScope = new StringBuilder();
-    for (FarmOrTableRecordCount scope : scopes) {
-      sum += scope.records();
-      countsByScope.append(countsByScope.isEmpty() ? ": " : ", ");
-      countsByScope.append(scope.kind()).append(' ');
-      countsByScope.append(TerminalEscaper.escape(scope.scope()));
-      countsByScope.append(' ').append(scope.records());
-    }
-    return sum + " " + noun + (sum == 1 ? "" : "s") + countsByScope;
+    long sum = Lists.sum(scopes, FarmOrTableRecordCount::records);
+    List<String> counts =
+        Lists.map(scopes, each -> TerminalEscaper.escape(each.label()) + " " + each.records());
+    String total = sum + " " + noun + (sum == 1 ? "" : "s");
+    return counts.isEmpty() ? total : total + ": " + String.join(", ", counts);
   }
 
   static void appendListIfNotEmpty(StringBuilder out, List<String> names, String label) {
     if (!names.isEmpty()) {
-      out.append(label)
-          .append(names.stream().map(TerminalEscaper::escape).collect(joining(", ", "", "\n")));
+      out.append(label).append(TerminalEscaper.escape(String.join(", ", names))).append('\n');
     }
   }
 }

@@ -7,7 +7,9 @@ import io.ssyncd.cli.response.WriteResponse.WriteReportView;
 import io.ssyncd.ctl.args.RecordKindArgument;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.DaemonResponse;
+import io.ssyncd.ctl.terminal.TimeText;
 import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.log.collect.Lists;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -79,18 +81,11 @@ final class WriteReportPrinter {
   }
 
   private static boolean succeededDespiteOtherFailures(WriteResponse report, String kind) {
-    if (!report.result().equals("partial")) {
-      return false;
-    }
-    if (hasErrorAffectingRecordKind(report, kind)) {
-      return false;
-    }
-    for (WriteReportView scope : report.scopes()) {
-      if (scope.kind().equals(kind) && (scope.refused() > 0 || scope.mismatched() > 0)) {
-        return false;
-      }
-    }
-    return true;
+    return report.result().equals("partial")
+        && !hasErrorAffectingRecordKind(report, kind)
+        && report.scopes().stream()
+            .filter(scope -> scope.kind().equals(kind))
+            .noneMatch(scope -> scope.refused() > 0 || scope.mismatched() > 0);
   }
 
   /**
@@ -98,10 +93,7 @@ final class WriteReportPrinter {
    * that names no record kind affects all kinds.
    */
   private static boolean hasErrorAffectingRecordKind(WriteResponse report, String kind) {
-    long attributed = 0;
-    for (long count : report.errorsByKind().values()) {
-      attributed += count;
-    }
+    long attributed = Lists.sum(report.errorsByKind().values(), Integer::longValue);
     return report.errorsByKind().containsKey(kind) || attributed < report.errors().size();
   }
 
@@ -114,11 +106,8 @@ final class WriteReportPrinter {
     if (age.toSeconds() < 1) {
       return ms + " ms ago";
     }
-    if (age.toMinutes() < 1) {
-      return age.toSeconds() + " s ago";
-    }
     return age.toHours() < 1
-        ? "%d min %d s ago".formatted(age.toMinutes(), age.toSecondsPart())
+        ? TimeText.formatDuration(age) + " ago"
         : "%d h %d min ago".formatted(age.toHours(), age.toMinutesPart());
   }
 
@@ -138,9 +127,7 @@ final class WriteReportPrinter {
                 : ""));
     for (WriteReportView scope : report.scopes()) {
       lines.add(
-          scope.kind()
-              + " "
-              + TerminalEscaper.escape(scope.scope())
+          TerminalEscaper.escape(scope.label())
               + ": "
               + formatRecordCounts(scope, report.dryRun()));
       for (Map.Entry<String, Long> reason : scope.reasons().entrySet()) {

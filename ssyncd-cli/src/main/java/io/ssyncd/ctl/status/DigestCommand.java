@@ -83,7 +83,7 @@ public final class DigestCommand extends BaseCommand {
           .computeIfAbsent(result, unused -> new ArrayList<>())
           .add(
               TerminalEscaper.escape(member.name())
-                  + (hasDifferentDigest(member) ? formatMemberDigest(member) : ""));
+                  + (result.equals("differs") ? formatMemberDigest(member) : ""));
     }
     String results =
         byResult.entrySet().stream()
@@ -96,10 +96,6 @@ public final class DigestCommand extends BaseCommand {
         agreeingMember == null ? "" : agreeingMember.records().map(Object::toString).orElse(""),
         agreeingMember == null ? "-" : agreeingMember.digest().orElse("-"),
         results);
-  }
-
-  private static boolean hasDifferentDigest(MemberDigest member) {
-    return member.result().equals("differs");
   }
 
   private static String formatMemberDigest(MemberDigest member) {

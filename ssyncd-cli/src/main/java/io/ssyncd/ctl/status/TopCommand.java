@@ -2,7 +2,6 @@ package io.ssyncd.ctl.status;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.TopResponse;
-import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.client.BaseCommand;
 import io.ssyncd.ctl.client.CliContext;
 import io.ssyncd.ctl.client.ControlException;
@@ -46,7 +45,6 @@ public final class TopCommand extends BaseCommand {
       names = "--interval",
       paramLabel = "DURATION",
       defaultValue = "2s",
-      converter = DurationArgument.class,
       description = "The refresh interval, from 1s to 60s (default: ${DEFAULT-VALUE}).")
   private Duration interval = Duration.ofSeconds(2);
 
@@ -65,17 +63,25 @@ public final class TopCommand extends BaseCommand {
     return terminal.supportsCursorMovement() ? runFullScreen(context) : printRepeatedly(context);
   }
 
-  private DaemonResponse fetchCurrentStatistics(CliContext context) throws ControlException {
+  private static DaemonResponse fetchCurrentStatistics(CliContext context) throws ControlException {
     return context.sendRequest(CliContext.newRequest("top"));
+  }
+
+  private static ReplicationRates rates(DaemonResponse before, DaemonResponse after) {
+    return ReplicationRates.betweenSamples(
+        before.as(TopResponse.class), after.as(TopResponse.class));
+  }
+
+  private static String format(DaemonResponse before, DaemonResponse after, int lines) {
+    return TopScreenFormatter.format(after.as(TopResponse.class), rates(before, after), lines);
   }
 
   private Integer printOnce(CliContext context) throws ControlException, InterruptedException {
     DaemonResponse before = fetchCurrentStatistics(context);
     Thread.sleep(interval.toMillis());
     DaemonResponse after = fetchCurrentStatistics(context);
-    ReplicationRates rates =
-        ReplicationRates.betweenSamples(before.as(TopResponse.class), after.as(TopResponse.class));
     if (context.isJsonOutput()) {
+      ReplicationRates rates = rates(before, after);
       ObjectNode document = after.result();
       ObjectNode node = document.putObject("rates");
       node.put("intervalMs", rates.interval().toMillis());
@@ -84,8 +90,7 @@ public final class TopCommand extends BaseCommand {
       node.put("events", rates.totalEventsPerSecond());
       context.printJson(document);
     } else {
-      context.printUtf8(
-          TopScreenFormatter.format(after.as(TopResponse.class), rates, UNLIMITED_LINES));
+      context.printUtf8(format(before, after, UNLIMITED_LINES));
     }
     return after.exitCode();
   }
@@ -100,11 +105,7 @@ public final class TopCommand extends BaseCommand {
     while (true) {
       Thread.sleep(interval.toMillis());
       DaemonResponse after = fetchCurrentStatistics(context);
-      ReplicationRates rates =
-          ReplicationRates.betweenSamples(
-              before.as(TopResponse.class), after.as(TopResponse.class));
-      context.printUtf8(
-          TopScreenFormatter.format(after.as(TopResponse.class), rates, UNLIMITED_LINES) + "\n");
+      context.printUtf8(format(before, after, UNLIMITED_LINES) + "\n");
       context.flush();
       before = after;
     }
@@ -113,20 +114,15 @@ public final class TopCommand extends BaseCommand {
   private Integer runFullScreen(CliContext context) throws ControlException, InterruptedException {
     try (FullScreenTerminal screen = FullScreenTerminal.open(System.out, System.in)) {
       DaemonResponse before = fetchCurrentStatistics(context);
-      ReplicationRates rates =
-          ReplicationRates.betweenSamples(
-              before.as(TopResponse.class), before.as(TopResponse.class));
+      DaemonResponse after = before;
       while (true) {
         int lines = screen.heightInLines();
-        screen.draw(TopScreenFormatter.format(before.as(TopResponse.class), rates, lines), lines);
+        screen.draw(format(before, after, lines), lines);
         if (screen.awaitQuitKey(interval.toMillis())) {
-          return before.exitCode();
+          return after.exitCode();
         }
-        DaemonResponse after = fetchCurrentStatistics(context);
-        rates =
-            ReplicationRates.betweenSamples(
-                before.as(TopResponse.class), after.as(TopResponse.class));
         before = after;
+        after = fetchCurrentStatistics(context);
       }
     } catch (IOException e) {
       context.printNotice(
