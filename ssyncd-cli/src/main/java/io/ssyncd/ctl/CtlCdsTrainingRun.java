@@ -7,7 +7,6 @@ import java.io.OutputStream;
 import java.io.PrintStream;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
-import java.nio.ByteBuffer;
 import java.nio.channels.Channels;
 import java.nio.channels.ClosedChannelException;
 import java.nio.channels.ServerSocketChannel;
@@ -16,6 +15,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Runs the most common commands against a fake daemon so that the JVM records which classes they
@@ -23,17 +23,17 @@ import java.util.List;
  * speeds up the start of ssyncdctl. Other classes are still loaded from the jars.
  */
 final class CtlCdsTrainingRun {
-  private static final List<String[]> TRAINING_COMMANDS =
+  private static final List<String> TRAINING_COMMANDS =
       List.of(
-          new String[] {"status"},
-          new String[] {"-o", "json", "status"},
-          new String[] {"health"},
-          new String[] {"members"},
-          new String[] {"count", "http"},
-          new String[] {"show", "http"},
-          new String[] {"show", "mode"},
-          new String[] {"write", "http"},
-          new String[] {"start", "http", "shop"});
+          "status",
+          "-o json status",
+          "health",
+          "members",
+          "count http",
+          "show http",
+          "show mode",
+          "write http",
+          "start http shop");
 
   private static final String STATUS =
       "{'version':1,'node':'lb1','role':'leader','state':'INGESTING','stateSince':'2026-01-01T00:00:00.123Z','leader':'lb1','term':3,'epoch':88,'quorum':true,'inSync':true,'commitIndex':912,'appliedIndex':912,'digest':'9f','members':[{'name':'lb1','address':'10.0.0.1:7777','role':'leader','reachable':true,'appliedIndex':912,'lagEntries':0,'lagMs':0,'clockOffsetMs':0.4}],'sessions':{'http':{'shop':1000},'recent':{'T1':12}},'sources':[{'kind':'http','scope':'shop','connected':true,'started':true,'ingesting':true,'events':5,}],'sinks':[{'kind':'http','scope':'shop','state':'VERIFIED','lastWrite':'2026-01-01T00:00:00Z','lastReport':[{'kind':'http','scope':'shop','applied':1,'unchanged':2,'removed':0,'refused':0,'mismatched':0,'extra':0}]}],'keepalived':{'track':100,'trackWhy':'ready','vip':'here','instances':{'VI':'MASTER'}},'materialise':{'sinks':[]},'warnings':[{'code':'two-nodes','text':'two"
@@ -53,12 +53,10 @@ final class CtlCdsTrainingRun {
       Threads.startDaemon("daemon", () -> serveCannedResponses(daemon));
       PrintStream discardedOutput =
           new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
-      for (String[] line : TRAINING_COMMANDS) {
-        String[] all = new String[line.length + 2];
-        all[0] = "--socket";
-        all[1] = socket.toString();
-        System.arraycopy(line, 0, all, 2, line.length);
-        Main.run(discardedOutput, discardedOutput, all);
+      for (String line : TRAINING_COMMANDS) {
+        Stream<String> all =
+            Stream.concat(Stream.of("--socket", socket.toString()), Stream.of(line.split(" ")));
+        Main.run(discardedOutput, discardedOutput, all.toArray(String[]::new));
       }
     } finally {
       Files.deleteIfExists(socket);
@@ -73,11 +71,8 @@ final class CtlCdsTrainingRun {
             new BufferedReader(Channels.newReader(client, StandardCharsets.UTF_8)).readLine();
         boolean streamsItems = request.contains("\"show\"") || request.contains("\"count\"");
         String reply = (streamsItems ? ITEM : "") + "{'exit':0,'result':" + STATUS + "}\n";
-        ByteBuffer bytes =
-            ByteBuffer.wrap(reply.replace('\'', '"').getBytes(StandardCharsets.UTF_8));
-        while (bytes.hasRemaining()) {
-          client.write(bytes);
-        }
+        OutputStream out = Channels.newOutputStream(client);
+        out.write(reply.replace('\'', '"').getBytes(StandardCharsets.UTF_8));
       } catch (ClosedChannelException e) {
         return;
       } catch (IOException e) {

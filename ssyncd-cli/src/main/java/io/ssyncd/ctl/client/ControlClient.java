@@ -9,6 +9,7 @@ import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.log.io.ErrorText;
 import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -90,11 +91,8 @@ public final class ControlClient {
         IdleTimeout idleTimer = new IdleTimeout(channel, idleTimeout)) {
       try {
         connect(channel, socket);
-        ByteBuffer line =
-            ByteBuffer.wrap((JsonText.serialize(request) + "\n").getBytes(StandardCharsets.UTF_8));
-        while (line.hasRemaining()) {
-          channel.write(line);
-        }
+        OutputStream out = Channels.newOutputStream(channel);
+        out.write((JsonText.serialize(request) + "\n").getBytes(StandardCharsets.UTF_8));
         if (body != null) {
           sendBody(body, channel, idleTimer);
         }

@@ -2,6 +2,7 @@ package io.ssyncd.ctl.terminal;
 
 import io.ssyncd.cli.TerminalEscaper;
 import java.util.Locale;
+import java.util.function.IntUnaryOperator;
 
 /**
  * Fits text and numbers into fixed-width terminal columns. Long text is abbreviated in the middle,
@@ -39,9 +40,10 @@ public final class ColumnFormatter {
       return ".".repeat(width);
     }
     int tail = (width - ELLIPSIS.length()) / 2;
-    return prefixThatFits(shown, width - ELLIPSIS.length() - tail)
-        + ELLIPSIS
-        + suffixThatFits(shown, tail);
+    int[] points = shown.codePoints().toArray();
+    int first = countThatFit(i -> points[i], width - ELLIPSIS.length() - tail);
+    int last = countThatFit(i -> points[points.length - 1 - i], tail);
+    return new String(points, 0, first) + ELLIPSIS + new String(points, points.length - last, last);
   }
 
   /** Escapes and shortens a name for use within a sentence. */
@@ -75,32 +77,15 @@ public final class ColumnFormatter {
     return text.codePoints().map(ColumnFormatter::displayWidth).sum();
   }
 
-  private static String prefixThatFits(String text, int width) {
-    int end = 0;
+  /** Counts the leading code points that fit. The whole sequence must be wider than the width. */
+  private static int countThatFit(IntUnaryOperator codePointAt, int width) {
     int used = 0;
-    while (end < text.length()) {
-      int codePoint = text.codePointAt(end);
-      used += displayWidth(codePoint);
+    for (int count = 0; ; count++) {
+      used += displayWidth(codePointAt.applyAsInt(count));
       if (used > width) {
-        break;
+        return count;
       }
-      end += Character.charCount(codePoint);
     }
-    return text.substring(0, end);
-  }
-
-  private static String suffixThatFits(String text, int width) {
-    int begin = text.length();
-    int used = 0;
-    while (begin > 0) {
-      int codePoint = text.codePointBefore(begin);
-      used += displayWidth(codePoint);
-      if (used > width) {
-        break;
-      }
-      begin -= Character.charCount(codePoint);
-    }
-    return text.substring(begin);
   }
 
   /**

@@ -1,5 +1,7 @@
 package io.ssyncd.ctl.terminal;
 
+import static java.util.stream.Collectors.joining;
+
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.process.ProcessLauncher;
 import java.io.IOException;
@@ -72,14 +74,9 @@ public final class FullScreenTerminal implements AutoCloseable {
    * @param lines the screen height; further lines of the text are omitted
    */
   public void draw(String text, int lines) {
-    StringBuilder all = new StringBuilder(HOME);
-    List<String> shown = text.lines().limit(lines).toList();
-    for (int i = 0; i < shown.size(); i++) {
-      all.append(i == 0 ? "" : "\r\n").append(shown.get(i)).append(CLEAR_TO_END_OF_LINE);
-    }
-    all.append(CLEAR_REST);
-    byte[] bytes = all.toString().getBytes(StandardCharsets.UTF_8);
-    out.write(bytes, 0, bytes.length);
+    String shown =
+        text.lines().limit(lines).map(line -> line + CLEAR_TO_END_OF_LINE).collect(joining("\r\n"));
+    out.writeBytes((HOME + shown + CLEAR_REST).getBytes(StandardCharsets.UTF_8));
     out.flush();
   }
 
