@@ -1,9 +1,12 @@
 package io.ssyncd.files;
 
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.session.Bytes;
+import java.io.DataInput;
+import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
 
 /**
  * A SHA-256 hash, which identifies file contents and manifests on all members.
@@ -27,15 +30,23 @@ public record Hash(Bytes bytes) implements Comparable<Hash> {
   /** Returns a new SHA-256 digest for incremental hashing. OpenSSL is used if it is available. */
   public static MessageDigest newDigest() {
     MessageDigest fast = NativeSha256.tryCreate();
-    if (fast != null) {
-      return fast;
-    }
-    try {
-      return MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      // The catch block is unreachable, because every JDK provides SHA-256.
-      throw new IllegalStateException(e);
-    }
+    return fast != null ? fast : Checksums.sha256();
+  }
+
+  /** Returns the hash of the digested bytes, and resets the digest. */
+  public static Hash finish(MessageDigest digest) {
+    return new Hash(Bytes.of(digest.digest()));
+  }
+
+  /** The inverse of {@link #toString}. */
+  public static Hash parse(String hex) {
+    return new Hash(Bytes.of(HexFormat.of().parseHex(hex)));
+  }
+
+  public static Hash read(DataInput in) throws IOException {
+    byte[] hash = new byte[LENGTH];
+    in.readFully(hash);
+    return new Hash(Bytes.of(hash));
   }
 
   /** Reads a hash from the buffer and advances its position. */

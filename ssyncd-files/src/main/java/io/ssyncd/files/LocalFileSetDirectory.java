@@ -67,18 +67,14 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * Returns the paths whose local changes the last scan excluded from replication, such as files
    * that are still being written. Never blocks; any thread may call this method.
    */
-  default List<UnpublishablePath> pathsWithheldFromPublishing() {
-    return List.of();
-  }
+  List<UnpublishablePath> pathsWithheldFromPublishing();
 
   /**
    * Returns the locally changed paths that the last call of {@link
    * #prepareFilesForPublishing(Manifest, boolean)} left out of the new version, such as files that
    * were still being written.
    */
-  default List<UnpublishablePath> pathsOmittedFromLastPublish() {
-    return List.of();
-  }
+  List<UnpublishablePath> pathsOmittedFromLastPublish();
 
   /** Reads the live directory for an ad hoc query, without affecting when the next scan is due. */
   Manifest readManifestOfLiveDirectory() throws IOException, FileSetRefusedException;
@@ -102,10 +98,8 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * boolean)} with {@code allowMassDeletion} set to false. Reuses the last scan if no file change
    * has been reported since that scan.
    */
-  default Manifest prepareScannedFilesForPublishing(Manifest previousVersion)
-      throws IOException, FileSetRefusedException {
-    return prepareFilesForPublishing(previousVersion, /* allowMassDeletion= */ false);
-  }
+  Manifest prepareScannedFilesForPublishing(Manifest previousVersion)
+      throws IOException, FileSetRefusedException;
 
   /**
    * Works like {@link #prepareFilesForPublishing(Manifest, boolean)}, but reads the files from
@@ -128,8 +122,7 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * check command. Call this before {@link #stageAndCheckVersion}, and only while the cluster can
    * still reject the version: a rollback, or a member that catches up, must not be blocked.
    */
-  default void checkProposedVersionWithService(Manifest next)
-      throws IOException, FileSetRefusedException {}
+  void checkProposedVersionWithService(Manifest next) throws IOException, FileSetRefusedException;
 
   /**
    * Writes a version to a staging directory, and validates it with the file set's check command.
@@ -239,8 +232,7 @@ public interface LocalFileSetDirectory extends AutoCloseable {
    * @param identity supplies the cluster's identity once it is known
    * @param formedFromBackup tells whether the cluster was formed from a backup
    */
-  default void bindToCluster(
-      Supplier<Optional<String>> identity, BooleanSupplier formedFromBackup) {}
+  void bindToCluster(Supplier<Optional<String>> identity, BooleanSupplier formedFromBackup);
 
   /**
    * Returns the directories that hold conflict copies (backups of overwritten local edits), newest

@@ -1,6 +1,5 @@
 package io.ssyncd.files;
 
-import io.ssyncd.session.Bytes;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -52,7 +51,7 @@ public final class ManifestCodec {
   public static Hash digestIgnoringTimes(Manifest manifest) {
     MessageDigest digest = Hash.newDigest();
     write(manifest, entry -> 0, new DigestOutputStream(OutputStream.nullOutputStream(), digest));
-    return new Hash(Bytes.of(digest.digest()));
+    return Hash.finish(digest);
   }
 
   private static void write(
@@ -138,9 +137,7 @@ public final class ManifestCodec {
     String target = null;
     if (type == TreeEntry.Type.FILE) {
       size = in.readLong();
-      byte[] hashBytes = new byte[Hash.LENGTH];
-      in.readFully(hashBytes);
-      hash = new Hash(Bytes.of(hashBytes));
+      hash = Hash.read(in);
     } else if (type == TreeEntry.Type.LINK) {
       target = in.readUTF();
     }

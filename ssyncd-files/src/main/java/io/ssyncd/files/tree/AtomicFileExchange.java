@@ -1,5 +1,8 @@
 package io.ssyncd.files.tree;
 
+import static io.ssyncd.files.tree.NativeFiles.AT_FDCWD;
+import static io.ssyncd.files.tree.NativeFiles.toCString;
+
 import java.io.IOException;
 import java.nio.file.Path;
 import jnr.constants.platform.Errno;
@@ -16,7 +19,6 @@ import org.slf4j.LoggerFactory;
 public final class AtomicFileExchange {
   private static final Logger log = LoggerFactory.getLogger(AtomicFileExchange.class);
 
-  private static final int AT_FDCWD = -100;
   public static final int RENAME_NOREPLACE = 1;
   public static final int RENAME_EXCHANGE = 2;
 
@@ -65,7 +67,7 @@ public final class AtomicFileExchange {
   }
 
   private static int rename(Path from, Path to, int flags) {
-    return rename(AT_FDCWD, toCString(from), AT_FDCWD, toCString(to), flags);
+    return rename(AT_FDCWD, toCString(from.toString()), AT_FDCWD, toCString(to.toString()), flags);
   }
 
   /**
@@ -79,9 +81,5 @@ public final class AtomicFileExchange {
     } catch (UnsatisfiedLinkError e) {
       return Errno.ENOSYS.intValue();
     }
-  }
-
-  private static byte[] toCString(Path path) {
-    return (path.toString() + '\0').getBytes(FileNameEncoding.CHARSET);
   }
 }

@@ -65,6 +65,6 @@ record BlobLocation(Path file, long offset, long length) {
     } catch (NoSuchFileException | EOFException e) {
       return false;
     }
-    return FileContentIo.matchesHash(digest, hash);
+    return Hash.finish(digest).equals(hash);
   }
 }

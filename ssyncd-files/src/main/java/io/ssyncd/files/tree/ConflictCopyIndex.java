@@ -8,7 +8,6 @@ import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -115,10 +114,8 @@ final class ConflictCopyIndex {
    * after a restart, or if the file set's disk is mounted after the daemon has started.
    */
   private void reloadIfFileChanged() throws IOException {
-    FileStat now;
-    try {
-      now = FileStat.of(file);
-    } catch (NoSuchFileException e) {
+    FileStat now = FileStat.ofOrNull(file);
+    if (now == null) {
       dirty |= !byCopy.isEmpty();
       return;
     }

@@ -25,7 +25,6 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -186,7 +185,7 @@ public final class DiskBlobStore implements BlobStore {
       FileContentIo.writeFully(to, ByteBuffer.wrap(buffer, 0, read));
       throttle.throttleAfterWrite(directory, read);
     }
-    if (!FileContentIo.matchesHash(digest, expected)) {
+    if (!Hash.finish(digest).equals(expected)) {
       throw new HashMismatchException(expected);
     }
   }
@@ -345,8 +344,7 @@ public final class DiskBlobStore implements BlobStore {
   private static Map<Hash, BlobLocation> readLocations(Path file) throws IOException {
     String name = file.getFileName().toString();
     if (HASH.matcher(name).matches()) {
-      Hash hash = Hash.read(ByteBuffer.wrap(HexFormat.of().parseHex(name)));
-      return Map.of(hash, new BlobLocation(file, 0, Files.size(file)));
+      return Map.of(Hash.parse(name), new BlobLocation(file, 0, Files.size(file)));
     }
     return name.endsWith(BlobPack.SUFFIX) ? BlobPack.readIndex(file) : Map.of();
   }

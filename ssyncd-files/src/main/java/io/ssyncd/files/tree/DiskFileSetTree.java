@@ -65,7 +65,6 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
 
   private final FileSet set;
   private final DiskBlobStore blobs;
-  private final BeforeDiskWriteHook writeObserver;
   private final Path metadataDirectory;
   private final FileSetExcludeRules excludes;
   private final FileSetScanner scanner;
@@ -100,7 +99,6 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       FileSet set, DiskBlobStore blobs, BeforeDiskWriteHook writeObserver, LongSupplier nanoClock) {
     this.set = set;
     this.blobs = blobs;
-    this.writeObserver = writeObserver;
     this.metadataDirectory = set.path().resolve(FileSetContentValidator.METADATA_DIRECTORY);
     this.excludes = new FileSetExcludeRules(set.exclude(), set.only());
     this.scanner = new FileSetScanner(set.path(), set.path(), excludes, blobs.throttle);
@@ -376,7 +374,7 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
       conflictCopies.throwIfConflictCopyLimitReached();
     }
     prepareForStaging(selected);
-    VersionStagingDirectory staged = stagingDirectoryFor(version);
+    VersionStagingDirectory staged = installer.stagingDirectoryFor(version);
     try {
       staged.stageAndValidateVersion(selected, live, localPaths, commandRunner, done);
       blobs.sync();
@@ -387,13 +385,9 @@ public final class DiskFileSetTree implements LocalFileSetDirectory {
     }
   }
 
-  private VersionStagingDirectory stagingDirectoryFor(long version) {
-    return new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver);
-  }
-
   @Override
   public void discardStagedVersion(long version) throws IOException {
-    stagingDirectoryFor(version).deleteStagingDirectories();
+    installer.stagingDirectoryFor(version).deleteStagingDirectories();
   }
 
   @Override

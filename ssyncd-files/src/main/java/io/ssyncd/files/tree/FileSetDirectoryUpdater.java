@@ -11,7 +11,6 @@ import java.io.IOException;
 import java.nio.file.DirectoryNotEmptyException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -256,11 +255,10 @@ final class FileSetDirectoryUpdater {
 
   private void installDirectory(TreeEntry entry) throws IOException {
     if (statOrNull(entry.path()) == null) {
-      if (!wasSubtreeUpToDateWhenScanned(
-          // The directory is missing. If the last scan found it complete and up to date, a user
-          // must have deleted it since the scan. Keep such a deletion as a local edit. Otherwise
-          // create the directory.
-          entry)) {
+      // The directory is missing. If the last scan found it complete and up to date, a user must
+      // have deleted it since the scan. Keep such a deletion as a local edit. Otherwise create the
+      // directory.
+      if (!wasSubtreeUpToDateWhenScanned(entry)) {
         installNewDirectory(entry);
       }
     } else if (!entry.equalsIgnoringTime(live.entries.get(entry.path()))) {
@@ -407,11 +405,7 @@ final class FileSetDirectoryUpdater {
 
   /** Returns the current attributes of a path, or null if it does not exist. */
   private @Nullable FileStat statOrNull(String path) throws IOException {
-    try {
-      return FileStat.of(root.resolve(path));
-    } catch (NoSuchFileException e) {
-      return null;
-    }
+    return FileStat.ofOrNull(root.resolve(path));
   }
 
   // ---- Writes that happen just before a file is replaced ----

@@ -62,18 +62,13 @@ public final class FileSetExcludeRules {
    * because it only marks a directory, as in rsync.
    */
   private static boolean isPathPattern(String pattern) {
-    return removeFirstRegexMatch(pattern, "/+$").contains("/");
+    return pattern.replaceFirst("/+$", "").contains("/");
   }
 
   private static Pattern compileGlob(String pattern) {
-    String quoted =
-        Pattern.quote(removeFirstRegexMatch(removeFirstRegexMatch(pattern, "/+$"), "^/+"));
+    String quoted = Pattern.quote(pattern.replaceFirst("/+$", "").replaceFirst("^/+", ""));
     return Pattern.compile(
         quoted.replace("*", "\\E[^/]*\\Q").replace("?", "\\E[^/]\\Q"), Pattern.DOTALL);
-  }
-
-  private static String removeFirstRegexMatch(String text, String regex) {
-    return text.replaceFirst(regex, "");
   }
 
   /** Returns whether a path is ignored, assuming that its parent directory is not ignored. */

@@ -316,8 +316,7 @@ final class FileSetScanner {
         throttle.yieldCpuToSessionReplication();
       }
     }
-    TreeEntry entry =
-        createEntry(Type.FILE, file, path, stat, FileContentIo.finishHash(digest), null);
+    TreeEntry entry = createEntry(Type.FILE, file, path, stat, Hash.finish(digest), null);
     if (PosixAcls.hasAccessAcl(file)) {
       scanResult.withheld.put(path, UnpublishableReason.ACL);
     } else if (NativeFiles.isBeingWritten(file) || !FileStat.of(file).equals(stat)) {

@@ -80,7 +80,7 @@ final class FileSetVersionMarkerStore {
         || now != null && isStampUnchecked()
         || live.version() == 0 && hasMarkerFileChanged()) {
       discardMarkersOfOtherCluster();
-      liveStat = statInstalledVersionFile();
+      liveStat = FileStat.ofOrNull(liveFile);
       live =
           liveStat == null
               ? InstalledVersionMarker.NONE
@@ -112,16 +112,8 @@ final class FileSetVersionMarkerStore {
     }
   }
 
-  private @Nullable FileStat statInstalledVersionFile() throws IOException {
-    try {
-      return FileStat.of(liveFile);
-    } catch (NoSuchFileException e) {
-      return null;
-    }
-  }
-
   private boolean hasMarkerFileChanged() throws IOException {
-    return !Objects.equals(statInstalledVersionFile(), liveStat);
+    return !Objects.equals(FileStat.ofOrNull(liveFile), liveStat);
   }
 
   /**
@@ -143,7 +135,7 @@ final class FileSetVersionMarkerStore {
     writeStamp();
     next.write(liveFile, writeObserver);
     live = next;
-    liveStat = statInstalledVersionFile();
+    liveStat = FileStat.ofOrNull(liveFile);
     lastMountId = currentMountId();
   }
 

@@ -3,11 +3,13 @@ package io.ssyncd.files.tree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The result of lstat(2) for a file. Every edit changes this value, because the ctime, unlike the
@@ -39,6 +41,15 @@ record FileStat(
         (int) requireAttribute(all, "mode"),
         (int) requireAttribute(all, "uid"),
         (int) requireAttribute(all, "gid"));
+  }
+
+  /** Returns null if the file does not exist. */
+  static @Nullable FileStat ofOrNull(Path file) throws IOException {
+    try {
+      return of(file);
+    } catch (NoSuchFileException e) {
+      return null;
+    }
   }
 
   private static Object requireAttribute(Map<String, Object> all, String name) {

@@ -13,6 +13,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -77,11 +78,17 @@ final class FileToBlobStoreCopier {
    * have changed since the scan.
    */
   List<String> storeScannedFiles(Path root, Manifest scannedManifest) throws IOException {
-    Set<Hash> missing = new HashSet<>(blobs.findMissing(scannedManifest.contentHashes()));
+    return storeMissingContents(root, scannedManifest.contentHashes(), scannedManifest.entries());
+  }
+
+  /** Returns the paths of the needed files that no longer have their scanned contents. */
+  private List<String> storeMissingContents(
+      Path root, Set<Hash> wanted, Collection<TreeEntry> scanned) throws IOException {
+    Set<Hash> missing = new HashSet<>(blobs.findMissing(wanted));
     List<String> changed = new ArrayList<>();
     try (SecureDirectoryTree tree = new SecureDirectoryTree(root, BeforeDiskWriteHook.NONE);
         BlobStore.BlobBatch batch = blobs.newBatch()) {
-      for (TreeEntry entry : scannedManifest.entries()) {
+      for (TreeEntry entry : scanned) {
         Hash hash = entry.hash();
         if (hash != null && missing.contains(hash)) {
           if (storeFile(tree, entry.path(), hash, batch)) {
@@ -107,17 +114,8 @@ final class FileToBlobStoreCopier {
    */
   void copyMissingFilesToBlobStore(Path root, Manifest version, FileSetScanResult liveDirectoryScan)
       throws IOException {
-    Set<Hash> missing = new HashSet<>(blobs.findMissing(version.contentHashes()));
-    try (SecureDirectoryTree tree = new SecureDirectoryTree(root, BeforeDiskWriteHook.NONE);
-        BlobStore.BlobBatch batch = blobs.newBatch()) {
-      for (TreeEntry entry : liveDirectoryScan.entries.values()) {
-        Hash hash = entry.hash();
-        if (hash != null && missing.contains(hash) && storeFile(tree, entry.path(), hash, batch)) {
-          missing.remove(hash);
-        }
-      }
-    }
-    blobs.sync();
+    List<String> unused =
+        storeMissingContents(root, version.contentHashes(), liveDirectoryScan.entries.values());
   }
 
   /** Stores one file. Returns false if the file is gone or no longer has the expected hash. */

@@ -81,6 +81,10 @@ final class JournaledVersionInstaller {
     }
   }
 
+  VersionStagingDirectory stagingDirectoryFor(long version) {
+    return new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver);
+  }
+
   /**
    * Adds the local edits that a scan found to the {@link LocalEditHistory}, unless a version is
    * being installed.
@@ -232,8 +236,7 @@ final class JournaledVersionInstaller {
     FileSetDirectoryUpdater.InstallationManifests trees =
         new FileSetDirectoryUpdater.InstallationManifests(
             installed, interruptedInstallTarget, selected, merged);
-    VersionStagingDirectory staged =
-        new VersionStagingDirectory(metadataDirectory, next.version(), blobs, writeObserver);
+    VersionStagingDirectory staged = stagingDirectoryFor(next.version());
 
     recordEditsAboutToBeReverted(plan, trees, liveDirectoryScan);
     FileSetDirectoryUpdater update;
@@ -338,8 +341,7 @@ final class JournaledVersionInstaller {
         version,
         installed.version());
     Set<String> preserved = conflictCopies.pathsSavedAsConflictCopies(edited);
-    VersionStagingDirectory staged =
-        new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver);
+    VersionStagingDirectory staged = stagingDirectoryFor(version);
     Path tempEntry = metadataDirectory.resolve(VersionStagingDirectory.SINGLE_ENTRY_NAME);
     try {
       for (TreeEntry entry : edited.values()) {
@@ -391,7 +393,6 @@ final class JournaledVersionInstaller {
     }
     ensureMetadataDirectory();
     markers.recordVersionInstallFinished(next);
-    new VersionStagingDirectory(metadataDirectory, version, blobs, writeObserver)
-        .deleteStagingDirectories();
+    stagingDirectoryFor(version).deleteStagingDirectories();
   }
 }

@@ -30,7 +30,7 @@ public final class NativeFiles {
   private static final int F_RDLCK = 0;
   private static final int F_UNLCK = 2;
   private static final int SIGURG = 23;
-  private static final int AT_FDCWD = -100;
+  static final int AT_FDCWD = -100;
   private static final int ENODATA = 61;
   private static final int EOPNOTSUPP = 95;
   private static final int XATTR_SIZE_MAX = 65_536;
@@ -258,7 +258,7 @@ public final class NativeFiles {
     return LIBC.geteuid();
   }
 
-  private static byte[] toCString(String path) {
+  static byte[] toCString(String path) {
     return (path + '\0').getBytes(FileNameEncoding.CHARSET);
   }
 

@@ -15,7 +15,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.FileTime;
@@ -138,17 +137,16 @@ final class VersionStagingDirectory {
    * command changed it, the installation writes it again.
    */
   private boolean stagedFileStillMatchesEntry(TreeEntry entry) throws IOException {
-    try {
-      FileStat stat = FileStat.of(root.resolve(entry.path()));
-      return entry.type() == Type.LINK
-          ? stat.fileType() == FileStat.LINK
-          : stat.fileType() == FileStat.FILE
-              && stat.size() == entry.size()
-              && stat.modifiedNanos() == entry.modifiedMs() * FileStat.NANOS_PER_MS
-              && stat.permissions() == entry.mode();
-    } catch (NoSuchFileException e) {
+    FileStat stat = FileStat.ofOrNull(root.resolve(entry.path()));
+    if (stat == null) {
       return false;
     }
+    return entry.type() == Type.LINK
+        ? stat.fileType() == FileStat.LINK
+        : stat.fileType() == FileStat.FILE
+            && stat.size() == entry.size()
+            && stat.modifiedNanos() == entry.modifiedMs() * FileStat.NANOS_PER_MS
+            && stat.permissions() == entry.mode();
   }
 
   /**
@@ -261,7 +259,7 @@ final class VersionStagingDirectory {
       blobs.markAllBlobsUnverified();
       throw e;
     }
-    if (!FileContentIo.matchesHash(digest, hash)) {
+    if (!Hash.finish(digest).equals(hash)) {
       blobs.markAllBlobsUnverified();
       throw new IOException(
           "the stored contents of " + entry.path() + " are damaged on this member's disk");

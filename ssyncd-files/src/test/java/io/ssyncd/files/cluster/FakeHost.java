@@ -35,6 +35,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -501,6 +502,23 @@ final class FakeHost {
 
     @Override
     public void recordLocalEditsInHistory() {}
+
+    @Override
+    public void bindToCluster(Supplier<Optional<String>> identity, BooleanSupplier fromBackup) {}
+
+    @Override
+    public void checkProposedVersionWithService(Manifest next) {}
+
+    @Override
+    public Manifest prepareScannedFilesForPublishing(Manifest previousVersion)
+        throws IOException, FileSetRefusedException {
+      return prepareFilesForPublishing(previousVersion, false);
+    }
+
+    @Override
+    public List<UnpublishablePath> pathsOmittedFromLastPublish() {
+      return List.of();
+    }
 
     @Override
     public List<UnpublishablePath> pathsWithheldFromPublishing() {
