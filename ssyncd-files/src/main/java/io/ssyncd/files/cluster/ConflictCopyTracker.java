@@ -91,11 +91,7 @@ final class ConflictCopyTracker {
   private boolean tryDeleteRedundantConflictCopies(FileSetVersion version) {
     String name = tree.fileSetConfig().name();
     try {
-      Manifest manifest =
-          context
-              .blobFetcher()
-              .fetchManifest(name, version.manifest(), version.author())
-              .manifest();
+      Manifest manifest = context.blobFetcher().fetchManifest(name, version).manifest();
       return tree.deleteRedundantConflictCopies(version.number(), manifest);
     } catch (IOException e) {
       log.debug(

@@ -24,23 +24,14 @@ final class FileFilterConsistencyCheck {
 
   private final FileSet set;
   private final FileSetSettingsDigest own;
-  private final ClusterLink link;
   private final FileSetPeerStates peers;
   private final FileSetStateFile stateFile;
 
-  FileFilterConsistencyCheck(
-      FileSet set, ClusterLink link, FileSetPeerStates peers, FileSetStateFile stateFile) {
+  FileFilterConsistencyCheck(FileSet set, FileSetPeerStates peers, FileSetStateFile stateFile) {
     this.set = set;
     this.own = FileSetSettingsDigest.of(set);
-    this.link = link;
     this.peers = peers;
     this.stateFile = stateFile;
-  }
-
-  private List<ClusterLink.Member> otherMembersAssignedToFileSet() {
-    return FileSetPeerStates.membersAssignedToFileSet(link, set).stream()
-        .filter(member -> !member.self())
-        .toList();
   }
 
   private boolean hasDifferentFileFilters(ClusterLink.Member member) {
@@ -59,7 +50,7 @@ final class FileFilterConsistencyCheck {
     }
     Set<String> before = stateFile.membersWithSameFileFilters(own.fileFilterHash());
     Set<String> agreed = new TreeSet<>();
-    for (ClusterLink.Member member : otherMembersAssignedToFileSet()) {
+    for (ClusterLink.Member member : peers.otherMembersAssignedToFileSet(set)) {
       if (peers.hasReported(member)
           ? peers.stateOf(member, set.name()) != null && !hasDifferentFileFilters(member)
           : before.contains(member.name())) {
@@ -76,7 +67,7 @@ final class FileFilterConsistencyCheck {
   /** Returns why this member must not publish now, or an empty string if it may. */
   String findReasonNotToPublish() {
     List<String> differing =
-        otherMembersAssignedToFileSet().stream()
+        peers.otherMembersAssignedToFileSet(set).stream()
             .filter(member -> member.reachable() && hasDifferentFileFilters(member))
             .map(ClusterLink.Member::name)
             .toList();
@@ -93,7 +84,7 @@ final class FileFilterConsistencyCheck {
     saveMembersWithSameFileFilters();
     Set<String> agreed = stateFile.membersWithSameFileFilters(own.fileFilterHash());
     List<String> unknown =
-        otherMembersAssignedToFileSet().stream()
+        peers.otherMembersAssignedToFileSet(set).stream()
             .map(ClusterLink.Member::name)
             .filter(name -> !agreed.contains(name))
             .toList();

@@ -1,6 +1,7 @@
 package io.ssyncd.files.cluster;
 
 import io.ssyncd.files.BlobStore;
+import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
 import io.ssyncd.node.ClusterLink;
 import java.io.ByteArrayInputStream;
@@ -15,8 +16,6 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.IntConsumer;
 import java.util.stream.Collectors;
 
@@ -28,12 +27,18 @@ final class FileSetBlobFetcher {
   private final ClusterLink link;
   private final FileSetContentStore contents;
   private final FileSetCounters counters;
-  private final Map<String, Lock> requestLocks = new ConcurrentHashMap<>();
+  private final Map<String, Object> requestLocks = new ConcurrentHashMap<>();
 
   FileSetBlobFetcher(ClusterLink link, FileSetContentStore contents, FileSetCounters counters) {
     this.link = link;
     this.contents = contents;
     this.counters = counters;
+  }
+
+  /** Returns a version's manifest. If it must be fetched, the version's author is tried first. */
+  FileSetContentStore.LoadedManifest fetchManifest(String set, FileSetVersion version)
+      throws IOException {
+    return fetchManifest(set, version.manifest(), version.author());
   }
 
   /**
@@ -49,13 +54,19 @@ final class FileSetBlobFetcher {
   }
 
   /**
-   * Fetches those of a manifest's blobs that are not stored locally.
+   * Fetches those of a version's blobs that are not stored locally, preferably from its author.
    *
    * @param onProgress repeatedly receives the number of blobs still to fetch
    * @throws IOException if no reachable member has the blobs, or the disk is full; the message
    *     lists each member's error
    */
   void fetchBlobs(
+      String set, FileSetVersion version, Collection<Hash> wanted, IntConsumer onProgress)
+      throws IOException {
+    fetchBlobs(set, version.manifest(), wanted, version.author(), onProgress);
+  }
+
+  private void fetchBlobs(
       String set,
       Hash manifest,
       Collection<Hash> wanted,
@@ -144,12 +155,8 @@ final class FileSetBlobFetcher {
   }
 
   private byte[] sendRequest(String member, FileSetPeerRequest request) throws IOException {
-    Lock requestLock = requestLocks.computeIfAbsent(member, unused -> new ReentrantLock());
-    requestLock.lock();
-    try {
+    synchronized (requestLocks.computeIfAbsent(member, unused -> new Object())) {
       return SharedFileSetDependencies.await(link.ask(member, request.encode()));
-    } finally {
-      requestLock.unlock();
     }
   }
 

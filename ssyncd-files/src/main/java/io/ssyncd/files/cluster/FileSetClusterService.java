@@ -221,7 +221,7 @@ public final class FileSetClusterService implements ClusterService, FileSets {
     FileSet set = worker.localDirectory().fileSetConfig();
     FileSetVersionHistory versions = table.historyOf(set.name());
     List<FileSetStatus.MemberCopyStatus> members =
-        FileSetPeerStates.membersAssignedToFileSet(context().link(), set).stream()
+        peers().membersAssignedToFileSet(set).stream()
             .map(member -> memberStatus(member, peers().stateOf(member, set.name()), versions))
             .toList();
     return new FileSetStatus(set, versions.current(), versions.versionBeingRolledOut(), members);
@@ -237,11 +237,7 @@ public final class FileSetClusterService implements ClusterService, FileSets {
           member.name(), member.reachable());
     }
     boolean holds = reported.matchesVersion() && reported.liveVersion() == currentVersion;
-    boolean equal =
-        holds
-            && reported
-                .reloadProgress()
-                .hasVersionAndState(currentVersion, MemberRolloutProgress.StepState.READY);
+    boolean equal = holds && reported.reloadProgress().isReady(currentVersion);
     String text = reported.problem();
     if (!equal && text.isEmpty()) {
       text =
@@ -268,9 +264,7 @@ public final class FileSetClusterService implements ClusterService, FileSets {
   public CompletableFuture<FileSetStatus> rescanOnReachableMembers(String set) {
     FileSetWorker worker = requireWorkerForFileSet(set);
     return rescanFilesOnMembers(
-            set,
-            FileSetPeerStates.membersAssignedToFileSet(
-                context().link(), worker.localDirectory().fileSetConfig()))
+            set, peers().membersAssignedToFileSet(worker.localDirectory().fileSetConfig()))
         .thenApply(done -> status(worker));
   }
 
@@ -296,8 +290,7 @@ public final class FileSetClusterService implements ClusterService, FileSets {
     String why =
         dryRun ? FileSetLogEntry.truncate(note.isEmpty() ? "dry run" : "dry run: " + note) : note;
     CompletableFuture<FileSetVersion> done =
-        submitPublishRequestToWorker(
-            worker, result -> worker.publisher().publish(from, why, dryRun, force, result));
+        submit(worker, result -> worker.publisher().publish(from, why, dryRun, force, result));
     return from.isPresent()
         ? done
         : done.thenCompose(
@@ -328,8 +321,7 @@ public final class FileSetClusterService implements ClusterService, FileSets {
   @Override
   public CompletableFuture<FileSetVersion> republishEarlierVersion(String set, long version) {
     FileSetWorker worker = requireWorkerForFileSet(set);
-    return submitPublishRequestToWorker(
-        worker, done -> worker.publisher().republishEarlierVersion(version, done));
+    return submit(worker, done -> worker.publisher().republishEarlierVersion(version, done));
   }
 
   @Override
@@ -371,36 +363,22 @@ public final class FileSetClusterService implements ClusterService, FileSets {
     return values;
   }
 
-  private CompletableFuture<FileSetVersion> submitPublishRequestToWorker(
-      FileSetWorker worker, Consumer<CompletableFuture<FileSetVersion>> operation) {
-    CompletableFuture<FileSetVersion> done = new CompletableFuture<>();
-    submitOrFail(worker, done, () -> operation.accept(done));
-    return done;
-  }
-
   private static <T> CompletableFuture<T> callOnFileSetThread(
       FileSetWorker worker, Callable<T> operation) {
-    CompletableFuture<T> done = new CompletableFuture<>();
-    submitOrFail(
-        worker,
-        done,
-        () -> {
-          try {
-            done.complete(operation.call());
-          } catch (Exception e) {
-            done.completeExceptionally(e);
-          }
-        });
-    return done;
+    return submit(worker, done -> SharedFileSetDependencies.completeWith(done, operation));
   }
 
-  private static void submitOrFail(FileSetWorker worker, CompletableFuture<?> done, Runnable task) {
-    if (!worker.trySubmit(task)) {
+  /** Queues an operation for the file set's thread. The operation must complete the future. */
+  private static <T> CompletableFuture<T> submit(
+      FileSetWorker worker, Consumer<CompletableFuture<T>> operation) {
+    CompletableFuture<T> done = new CompletableFuture<>();
+    if (!worker.trySubmit(() -> operation.accept(done))) {
       done.completeExceptionally(
           new FileSetRefusedException(
               FileSetRefusedException.RefusalReason.BUSY,
               "too many requests are pending for this file set. Try again later"));
     }
+    return done;
   }
 
   @Override
@@ -411,9 +389,7 @@ public final class FileSetClusterService implements ClusterService, FileSets {
           worker, () -> worker.localDirectory().readManifestOfLiveDirectory());
     }
     Optional<ClusterLink.Member> member =
-        FileSetPeerStates.membersAssignedToFileSet(
-                context().link(), worker.localDirectory().fileSetConfig())
-            .stream()
+        peers().membersAssignedToFileSet(worker.localDirectory().fileSetConfig()).stream()
             .filter(each -> each.name().equals(of))
             .findFirst();
     if (member.isPresent()) {
@@ -428,12 +404,7 @@ public final class FileSetClusterService implements ClusterService, FileSets {
           of + " is neither a version nor a member of file set " + set);
     }
     return callOnFileSetThread(
-        worker,
-        () ->
-            context()
-                .blobFetcher()
-                .fetchManifest(set, version.manifest(), version.author())
-                .manifest());
+        worker, () -> context().blobFetcher().fetchManifest(set, version).manifest());
   }
 
   private Manifest fetchMemberManifest(String set, ClusterLink.Member member) throws IOException {
@@ -451,14 +422,11 @@ public final class FileSetClusterService implements ClusterService, FileSets {
 
   @Override
   public byte[] readFileContent(String set, Hash hash, int maxBytes) throws IOException {
-    FileSetWorker worker = requireWorkerForFileSet(set);
     for (FileSetVersion version : history(set)) {
       Hash manifest = version.manifest();
       if (contents.blobs().has(manifest)
           && contents.areBlobsPartOfFileSet(set, manifest, List.of(hash))) {
-        context()
-            .blobFetcher()
-            .fetchBlobs(worker.name(), manifest, List.of(hash), version.author(), left -> {});
+        context().blobFetcher().fetchBlobs(set, version, List.of(hash), left -> {});
         return contents.blobs().read(hash, 0, maxBytes);
       }
     }

@@ -8,6 +8,7 @@ import io.ssyncd.files.Manifest;
 import io.ssyncd.files.ManifestCodec;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -31,14 +32,15 @@ final class FileSetContentStore {
   private final Map<String, Hash> pins = new ConcurrentHashMap<>();
   private final ReadWriteLock gcLock = new ReentrantReadWriteLock();
   private final Map<Hash, LoadedManifest> loaded =
-      new LinkedHashMap<>(MAX_CACHED_MANIFESTS, 0.75f, true) {
-        private static final long serialVersionUID = 1;
+      Collections.synchronizedMap(
+          new LinkedHashMap<>(MAX_CACHED_MANIFESTS, 0.75f, true) {
+            private static final long serialVersionUID = 1;
 
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<Hash, LoadedManifest> eldest) {
-          return size() > MAX_CACHED_MANIFESTS;
-        }
-      };
+            @Override
+            protected boolean removeEldestEntry(Map.Entry<Hash, LoadedManifest> eldest) {
+              return size() > MAX_CACHED_MANIFESTS;
+            }
+          });
 
   /**
    * A decoded manifest from the local store.
@@ -68,11 +70,9 @@ final class FileSetContentStore {
 
   /** Loads a manifest from the cache or the local disk. */
   LoadedManifest loadManifest(Hash manifestHash) throws IOException {
-    synchronized (loaded) {
-      LoadedManifest known = loaded.get(manifestHash);
-      if (known != null) {
-        return known;
-      }
+    LoadedManifest known = loaded.get(manifestHash);
+    if (known != null) {
+      return known;
     }
     long size = blobs.size(manifestHash);
     if (size < 0 || size > ManifestCodec.MAX_BYTES) {
@@ -93,9 +93,7 @@ final class FileSetContentStore {
             decodedManifest,
             ManifestCodec.digestIgnoringTimes(decodedManifest),
             decodedManifest.contentHashes());
-    synchronized (loaded) {
-      loaded.put(manifestHash, named);
-    }
+    loaded.put(manifestHash, named);
     return named;
   }
 

@@ -139,7 +139,7 @@ sealed interface FileSetLogEntry {
               new StageVersion(
                   set,
                   in.readLong(),
-                  readHash(in),
+                  Hash.read(in),
                   in.readUTF(),
                   in.readUTF(),
                   in.readUnsignedByte(),
@@ -152,12 +152,6 @@ sealed interface FileSetLogEntry {
           "a file set log entry is corrupt: it has " + in.available() + " trailing bytes");
     }
     return step;
-  }
-
-  static Hash readHash(DataInputStream in) throws IOException {
-    byte[] hash = new byte[Hash.LENGTH];
-    in.readFully(hash);
-    return new Hash(Bytes.of(hash));
   }
 
   static FileSetVersion.RolloutState readState(DataInputStream in) throws IOException {

@@ -154,8 +154,8 @@ record FileSetMemberState(
     return new FileSetMemberState(
         in.readLong(),
         in.readBoolean(),
-        in.readBoolean() ? FileSetLogEntry.readHash(in) : null,
-        in.readBoolean() ? FileSetLogEntry.readHash(in) : null,
+        in.readBoolean() ? Hash.read(in) : null,
+        in.readBoolean() ? Hash.read(in) : null,
         in.readLong(),
         MemberRolloutProgress.read(in),
         MemberRolloutProgress.read(in),

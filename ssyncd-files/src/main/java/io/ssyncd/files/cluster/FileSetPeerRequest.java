@@ -122,10 +122,10 @@ record FileSetPeerRequest(
     }
     String set = in.readUTF();
     long number = in.readLong();
-    Hash manifest = FileSetLogEntry.readHash(in);
+    Hash manifest = Hash.read(in);
     List<Hash> hashes = new ArrayList<>();
     for (int left = in.readUnsignedByte(); left > 0; left--) {
-      hashes.add(FileSetLogEntry.readHash(in));
+      hashes.add(Hash.read(in));
     }
     return new FileSetPeerRequest(FileSetRequestType.values()[kind], set, number, manifest, hashes);
   }

@@ -200,8 +200,7 @@ final class FileSetPeerStates {
    * @param set this member's configuration of the file set, or null if it has none. For null, all
    *     members except witnesses are returned
    */
-  static List<ClusterLink.Member> membersAssignedToFileSet(
-      ClusterLink link, @Nullable FileSet set) {
+  List<ClusterLink.Member> membersAssignedToFileSet(@Nullable FileSet set) {
     return link.members().stream()
         .filter(member -> !member.witness())
         .filter(
@@ -210,12 +209,16 @@ final class FileSetPeerStates {
         .toList();
   }
 
+  List<ClusterLink.Member> otherMembersAssignedToFileSet(FileSet set) {
+    return membersAssignedToFileSet(set).stream().filter(member -> !member.self()).toList();
+  }
+
   /**
    * Returns the members that a new version must wait for. Omits members that have been silent for
    * too long or do not have the file set configured.
    */
   List<ClusterLink.Member> membersRequiredForRollout(String name, @Nullable FileSet set) {
-    return membersAssignedToFileSet(link, set).stream()
+    return membersAssignedToFileSet(set).stream()
         .filter(member -> member.self() || !hasMemberTimedOut(member.name()))
         .filter(member -> !hasReported(member) || stateOf(member, name) != null)
         .toList();

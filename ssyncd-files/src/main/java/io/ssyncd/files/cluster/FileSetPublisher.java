@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Supplier;
@@ -114,23 +115,19 @@ final class FileSetPublisher {
         sourceDirectory.isEmpty()
             ? ProposedFilesOrigin.LIVE_DIRECTORY
             : ProposedFilesOrigin.IMPORTED;
-    publish(collector, source, new PublishOptions(note, dryRun), done);
+    publish(collector, new PublishOptions(source, note, dryRun), done);
   }
 
   void publishEditsFromLastScan(CompletableFuture<FileSetVersion> done) {
     publish(
         tree::prepareScannedFilesForPublishing,
-        ProposedFilesOrigin.LIVE_DIRECTORY,
-        PublishOptions.ofNote(""),
+        new PublishOptions(ProposedFilesOrigin.LIVE_DIRECTORY, "", /* dryRun= */ false),
         done);
   }
 
   private void publish(
-      ManifestCollector collector,
-      ProposedFilesOrigin source,
-      PublishOptions options,
-      CompletableFuture<FileSetVersion> done) {
-    Runnable retry = () -> publish(collector, source, options, done);
+      ManifestCollector collector, PublishOptions options, CompletableFuture<FileSetVersion> done) {
+    Runnable retry = () -> publish(collector, options, done);
     try {
       FileSetVersionHistory history = checkPublishPreconditions(retry, done);
       if (history == null) {
@@ -139,9 +136,7 @@ final class FileSetPublisher {
       FileSetVersion current = history.current();
       FileSetContentStore contents = context.contents();
       FileSetContentStore.LoadedManifest currentManifest =
-          current == null
-              ? null
-              : context.blobFetcher().fetchManifest(name, current.manifest(), current.author());
+          current == null ? null : context.blobFetcher().fetchManifest(name, current);
       Manifest before =
           currentManifest == null ? lastRestoredFiles(history) : currentManifest.manifest();
       Hash manifest =
@@ -153,14 +148,12 @@ final class FileSetPublisher {
           && currentManifest
               .digestIgnoringTimes()
               .equals(contents.loadManifest(manifest).digestIgnoringTimes())
-          && (source == ProposedFilesOrigin.LIVE_DIRECTORY
+          && (options.source() == ProposedFilesOrigin.LIVE_DIRECTORY
               || currentManifest
                   .digestIgnoringTimes()
                   .equals(ManifestCodec.digestIgnoringTimes(tree.readManifestOfLiveDirectory())))) {
         done.complete(current);
       } else {
-        ownVersions.recordProposal(history.newestVersionNumber(), manifest, source);
-        proposals.recordProposal(history.newestVersionNumber(), manifest, source);
         proposeNewVersion(history, manifest, options, retry, done);
       }
     } catch (FileSetRefusedException e) {
@@ -193,34 +186,19 @@ final class FileSetPublisher {
       }
       // Fetch the restored version's files before proposing it, because the other members will
       // first request those files from this member.
+      FileSetBlobFetcher fetcher = context.blobFetcher();
       context
           .contents()
           .runWithGarbageCollectionSuspended(
               () -> {
-                FileSetContentStore.LoadedManifest named =
-                    context
-                        .blobFetcher()
-                        .fetchManifest(name, restoredVersion.manifest(), restoredVersion.author());
-                context
-                    .blobFetcher()
-                    .fetchBlobs(
-                        name,
-                        restoredVersion.manifest(),
-                        named.contentHashes(),
-                        restoredVersion.author(),
-                        left -> {});
-                return named;
+                Set<Hash> files = fetcher.fetchManifest(name, restoredVersion).contentHashes();
+                fetcher.fetchBlobs(name, restoredVersion, files, left -> {});
+                return files;
               });
-      ownVersions.recordProposal(
-          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesOrigin.IMPORTED);
-      proposals.recordProposal(
-          history.newestVersionNumber(), restoredVersion.manifest(), ProposedFilesOrigin.IMPORTED);
-      proposeNewVersion(
-          history,
-          restoredVersion.manifest(),
-          PublishOptions.ofNote("restored from version " + restoredVersion.number()),
-          retry,
-          done);
+      String note = "restored from version " + restoredVersion.number();
+      PublishOptions options =
+          new PublishOptions(ProposedFilesOrigin.IMPORTED, note, /* dryRun= */ false);
+      proposeNewVersion(history, restoredVersion.manifest(), options, retry, done);
     } catch (FileSetRefusedException e) {
       failWithRefusal(e, done);
     } catch (IOException | RuntimeException e) {
@@ -334,7 +312,10 @@ final class FileSetPublisher {
       Hash manifest,
       PublishOptions options,
       Runnable retry,
-      CompletableFuture<FileSetVersion> done) {
+      CompletableFuture<FileSetVersion> done)
+      throws IOException {
+    ownVersions.recordProposal(history.newestVersionNumber(), manifest, options.source());
+    proposals.recordProposal(history.newestVersionNumber(), manifest, options.source());
     long sinceNanos = System.nanoTime();
     proposalsInFlight++;
     FileSetLogEntry.StageVersion step =
@@ -465,9 +446,5 @@ final class FileSetPublisher {
    *
    * @param dryRun whether the members only check the version and never install it
    */
-  private record PublishOptions(String note, boolean dryRun) {
-    static PublishOptions ofNote(String note) {
-      return new PublishOptions(note, /* dryRun= */ false);
-    }
-  }
+  private record PublishOptions(ProposedFilesOrigin source, String note, boolean dryRun) {}
 }

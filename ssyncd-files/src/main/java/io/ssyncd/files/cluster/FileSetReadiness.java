@@ -76,8 +76,7 @@ final class FileSetReadiness {
    * configuration lacks.
    */
   private Set<String> fileSetsMissingFromLocalConfig() {
-    List<ClusterLink.Member> balancers =
-        FileSetPeerStates.membersAssignedToFileSet(sets.sharedDependencies().link(), null);
+    List<ClusterLink.Member> balancers = sets.peerStates().membersAssignedToFileSet(null);
     if (balancers.stream().noneMatch(ClusterLink.Member::self)) {
       return Set.of();
     }
@@ -111,9 +110,7 @@ final class FileSetReadiness {
           : Readiness.notReady(
               "version " + currentVersion + " cannot be applied; see ssyncdctl files status");
     }
-    if (state
-        .reloadProgress()
-        .hasVersionAndState(currentVersion, MemberRolloutProgress.StepState.REFUSED)) {
+    if (state.reloadProgress().isRefused(currentVersion)) {
       return Readiness.notReady("the service failed to reload version " + currentVersion);
     }
     if (worker.localEditPublisher().publishRefusalReason()

@@ -53,7 +53,7 @@ final class FileSetRolloutPlanner {
   @Nullable FileSetLogEntry decideNextRolloutStep(
       FileSetVersionHistory versions, List<ClusterLink.Member> awaitedMembers, long nowNanos) {
     FileSetVersion open = versions.versionBeingRolledOut();
-    if (open == null || seen == null || !open.equals(seen)) {
+    if (open == null || !open.equals(seen)) {
       seen = open;
       sinceNanos = nowNanos;
       done.clear();
@@ -84,11 +84,11 @@ final class FileSetRolloutPlanner {
       FileSetMemberState state = states.apply(member, set);
       MemberRolloutProgress progress =
           state == null ? MemberRolloutProgress.NONE : state.preparationProgress();
-      if (progress.hasVersionAndState(staged.number(), MemberRolloutProgress.StepState.REFUSED)) {
+      if (progress.isRefused(staged.number())) {
         return createStateChangeEntry(
             staged, RolloutState.DROPPED, member.name() + ": " + progress.reason());
       }
-      if (progress.hasVersionAndState(staged.number(), MemberRolloutProgress.StepState.READY)) {
+      if (progress.isReady(staged.number())) {
         ready++;
       } else {
         if (progress.version() == staged.number()
@@ -131,7 +131,7 @@ final class FileSetRolloutPlanner {
       FileSetMemberState state = states.apply(member, set);
       MemberRolloutProgress progress =
           state == null ? MemberRolloutProgress.NONE : state.reloadProgress();
-      if (progress.hasVersionAndState(version.number(), MemberRolloutProgress.StepState.REFUSED)) {
+      if (progress.isRefused(version.number())) {
         return createStateChangeEntry(
             version, RolloutState.BACK, member.name() + ": " + progress.reason());
       }
@@ -139,16 +139,13 @@ final class FileSetRolloutPlanner {
         // The next member to reload has not installed the new version yet. Wait until it does. If
         // it refuses the version or times out, skip it. The rollout continues, because other
         // members have already begun to install the version.
-        if (state != null
-                && state
-                    .preparationProgress()
-                    .hasVersionAndState(version.number(), MemberRolloutProgress.StepState.REFUSED)
+        if (state != null && state.preparationProgress().isRefused(version.number())
             || hasElapsed(sinceNanos, nowNanos, timings.prepareTimeout())) {
           continue;
         }
         return null;
       }
-      if (progress.hasVersionAndState(version.number(), MemberRolloutProgress.StepState.READY)) {
+      if (progress.isReady(version.number())) {
         done++;
         continue;
       }

@@ -4,7 +4,6 @@ import io.ssyncd.files.Hash;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.file.ChecksumAttribute;
 import io.ssyncd.log.file.OwnFiles;
-import io.ssyncd.session.Bytes;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -12,7 +11,6 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
 import java.util.Properties;
@@ -82,7 +80,7 @@ final class FileSetStateFile {
    */
   @Nullable Hash manifestHashOf(long version) {
     String hash = properties.getProperty(MANIFEST + version);
-    return hash == null ? null : new Hash(Bytes.of(HexFormat.of().parseHex(hash)));
+    return hash == null ? null : Hash.parse(hash);
   }
 
   /**
@@ -110,7 +108,7 @@ final class FileSetStateFile {
     List<LocallyPublishedVersionTracker.VersionProposal> all = new ArrayList<>();
     try {
       for (int at = 0; at + 2 < words.length; at += 3) {
-        Hash manifest = new Hash(Bytes.of(HexFormat.of().parseHex(words[at + 2])));
+        Hash manifest = Hash.parse(words[at + 2]);
         all.add(
             new LocallyPublishedVersionTracker.VersionProposal(
                 Long.parseLong(words[at]), Long.parseLong(words[at + 1]), manifest));

@@ -17,8 +17,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -69,7 +67,7 @@ final class FileSetVersionInstaller {
    * Held while a version is being installed. {@link #interruptOnceInstallFinishes} waits for this
    * lock, so that it never aborts an installation halfway.
    */
-  private final Lock switchLock = new ReentrantLock();
+  private final Object switchLock = new Object();
 
   private MemberRolloutProgress preparationProgress = MemberRolloutProgress.NONE;
   private int writeFailures;
@@ -252,8 +250,7 @@ final class FileSetVersionInstaller {
 
   private boolean hasPendingWorkForVersion(FileSetVersion targetVersion) {
     return targetVersion.state() == RolloutState.STAGED
-        ? !preparationProgress.hasVersionAndState(
-            targetVersion.number(), MemberRolloutProgress.StepState.READY)
+        ? !preparationProgress.isReady(targetVersion.number())
         : targetVersion.number() != tree.installedVersion() || isReloadDue(targetVersion);
   }
 
@@ -306,7 +303,7 @@ final class FileSetVersionInstaller {
   private void prepareVersionForInstall(FileSetVersion version)
       throws IOException, FileSetRefusedException {
     long number = version.number();
-    if (preparationProgress.hasVersionAndState(number, MemberRolloutProgress.StepState.READY)) {
+    if (preparationProgress.isReady(number)) {
       return;
     }
     discardStagedVersionsExcept(number);
@@ -343,9 +340,7 @@ final class FileSetVersionInstaller {
 
   private Manifest fetchManifestAndBlobs(FileSetVersion version)
       throws IOException, FileSetRefusedException {
-    Hash hash = version.manifest();
-    FileSetContentStore.LoadedManifest named =
-        context.blobFetcher().fetchManifest(name, hash, version.author());
+    FileSetContentStore.LoadedManifest named = context.blobFetcher().fetchManifest(name, version);
     // A rollback needs the installed files that this version replaces.
     verifyAndRepairBlobs(content -> !named.contentHashes().contains(content));
     int total = named.manifest().entries().size() + 1;
@@ -353,9 +348,8 @@ final class FileSetVersionInstaller {
         .blobFetcher()
         .fetchBlobs(
             name,
-            hash,
+            version,
             named.contentHashes(),
-            version.author(),
             left -> reportProgress(version.number(), total - left));
     return named.manifest();
   }
@@ -424,7 +418,8 @@ final class FileSetVersionInstaller {
     try {
       topDirectory.restrictBeforeInstalling(next);
       boolean replaces =
-          proposals.wasProposedFromImportedFiles(context.table().historyOf(name), next);
+          proposals.wasProposedFrom(
+              context.table().historyOf(name), next, ProposedFilesOrigin.IMPORTED);
       switchTo(next, replaces ? OverwriteCause.REPLACED : OverwriteCause.CONFLICT);
       switchFailures = 0;
     } catch (InterruptedIOException e) {
@@ -445,13 +440,20 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Installs a version that is already staged and checked.
+   * Switches the live directory to a version that is already staged and checked, and decides
+   * whether the previous version's files must be saved as conflict copies. A concurrent call of
+   * {@link #interruptOnceInstallFinishes} blocks until the switch has finished.
    *
    * @param cause the reason for the installation; it is recorded with each backup of an overwritten
    *     local edit
    */
   private void switchTo(FileSetVersion next, OverwriteCause cause) throws IOException {
-    activate(next, cause);
+    synchronized (switchLock) {
+      if (Thread.currentThread().isInterrupted()) {
+        throw new InterruptedIOException("the daemon is stopping");
+      }
+      switchVersionUnderLock(next, cause);
+    }
     preparationProgress = MemberRolloutProgress.NONE;
     resetReloadProgress();
   }
@@ -484,8 +486,7 @@ final class FileSetVersionInstaller {
   private void reloadServiceAndRecordOutcome(FileSetVersion current)
       throws IOException, FileSetRefusedException {
     long number = current.number();
-    boolean retry =
-        reloadProgress.hasVersionAndState(number, MemberRolloutProgress.StepState.REFUSED);
+    boolean retry = reloadProgress.isRefused(number);
     reloadProgress = MemberRolloutProgress.ofRunningStep(number, 0, "");
     reportState.run();
     // Save 0 (unknown) as the service's loaded version before reloading. If the reload fails or is
@@ -645,32 +646,12 @@ final class FileSetVersionInstaller {
   }
 
   /**
-   * Switches the live directory to a prepared version, and decides whether the previous version's
-   * files must be saved as conflict copies. The version must already be staged and checked. A
-   * concurrent call of {@link #interruptOnceInstallFinishes} blocks until the switch has finished.
-   */
-  private void activate(FileSetVersion next, OverwriteCause cause) throws IOException {
-    switchLock.lock();
-    try {
-      if (Thread.currentThread().isInterrupted()) {
-        throw new InterruptedIOException("the daemon is stopping");
-      }
-      switchVersionUnderLock(next, cause);
-    } finally {
-      switchLock.unlock();
-    }
-  }
-
-  /**
    * Waits until no version is being installed, and then interrupts the given thread. Any thread may
    * call this method.
    */
   void interruptOnceInstallFinishes(Thread thread) {
-    switchLock.lock();
-    try {
+    synchronized (switchLock) {
       thread.interrupt();
-    } finally {
-      switchLock.unlock();
     }
   }
 
@@ -703,7 +684,7 @@ final class FileSetVersionInstaller {
       base = own.number();
     }
     boolean madeFromLiveDirectory =
-        proposals.wasProposedFromLiveDirectory(versions, next)
+        proposals.wasProposedFrom(versions, next, ProposedFilesOrigin.LIVE_DIRECTORY)
             || (own != null && own.number() == next.number());
     Manifest manifest = contents.loadManifest(next.manifest()).manifest();
     boolean preserveBase =
@@ -739,7 +720,10 @@ final class FileSetVersionInstaller {
       }
     }
     if (next.number() != base) {
-      importedVersion = proposals.wasProposedFromImportedFiles(versions, next) ? next.number() : 0;
+      importedVersion =
+          proposals.wasProposedFrom(versions, next, ProposedFilesOrigin.IMPORTED)
+              ? next.number()
+              : 0;
     }
     stateFile.setUnconfirmedVersionWithLocalEdits(
         duplicate || isUnconfirmedVersionWithLocalEdits(next) ? next.number() : 0);

@@ -5,13 +5,12 @@ import io.ssyncd.files.FileSetVersion;
 import io.ssyncd.files.Hash;
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
-import java.io.ByteArrayOutputStream;
+import io.ssyncd.log.io.DataEncoder;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -97,14 +96,8 @@ final class FileSetVersionTable implements StateMachine {
 
   @Override
   public long stateDigest() {
-    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-    try {
-      writeSnapshot(bytes);
-    } catch (IOException e) {
-      // The catch block is unreachable, because writing to an in-memory stream cannot fail.
-      throw new UncheckedIOException(e);
-    }
-    return new BigInteger(Hash.of(bytes.toByteArray()).bytes().toArray()).longValue();
+    byte[] snapshot = DataEncoder.encode(this::writeSnapshot);
+    return new BigInteger(Hash.of(snapshot).bytes().toArray()).longValue();
   }
 
   @Override
@@ -161,7 +154,7 @@ final class FileSetVersionTable implements StateMachine {
   private static FileSetVersion readVersion(DataInputStream in) throws IOException {
     long number = in.readLong();
     long base = in.readLong();
-    Hash manifest = FileSetLogEntry.readHash(in);
+    Hash manifest = Hash.read(in);
     String author = in.readUTF();
     String note = in.readUTF();
     long atMs = in.readLong();

@@ -101,16 +101,12 @@ final class FileSetWarnings {
   }
 
   private void addWarning(WarningType warningType, String text) {
-    all.add(createWarning(warningType, text));
+    all.add(createWarning(warningType, set.name(), text));
   }
 
   private void addLagWarning(ClusterLink.Member member, String text) {
-    Warning warning = createWarning(FileSetWarning.FILES_BEHIND, member.name() + text);
+    Warning warning = createWarning(FileSetWarning.FILES_BEHIND, set.name(), member.name() + text);
     all.add(WarningField.MEMBER.addToWarningIfAbsent(warning, member.name()));
-  }
-
-  private Warning createWarning(WarningType warningType, String text) {
-    return createWarning(warningType, set.name(), text);
   }
 
   private static Warning createWarning(WarningType warningType, String set, String text) {
@@ -121,8 +117,7 @@ final class FileSetWarnings {
 
   private void addWarningsFromMemberReports() {
     FileSetVersion current = sets.sharedDependencies().table().historyOf(set.name()).current();
-    List<ClusterLink.Member> members =
-        FileSetPeerStates.membersAssignedToFileSet(sets.sharedDependencies().link(), set);
+    List<ClusterLink.Member> members = sets.peerStates().membersAssignedToFileSet(set);
     List<String> copies = new ArrayList<>();
     SortedMap<String, String> others = new TreeMap<>();
     membersWithoutFileSetReplication()
@@ -145,9 +140,7 @@ final class FileSetWarnings {
       }
       if (current != null && state.liveVersion() == current.number()) {
         copies.add(member.name());
-        if (state
-            .reloadProgress()
-            .hasVersionAndState(current.number(), MemberRolloutProgress.StepState.REFUSED)) {
+        if (state.reloadProgress().isRefused(current.number())) {
           addLagWarning(
               member,
               " has the current version, but its service failed to reload: "

@@ -16,6 +16,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
@@ -155,17 +156,13 @@ final class FileSetWorker implements AutoCloseable {
    */
   CompletableFuture<Integer> dismissConflictCopies() {
     CompletableFuture<Integer> done = new CompletableFuture<>();
-    Runnable task =
+    Callable<Integer> dismiss =
         () -> {
-          try {
-            int count = copies.dismissAllCopies();
-            updateStateReportedToPeers();
-            done.complete(count);
-          } catch (IOException | RuntimeException e) {
-            done.completeExceptionally(e);
-          }
+          int count = copies.dismissAllCopies();
+          updateStateReportedToPeers();
+          return count;
         };
-    if (!trySubmit(task)) {
+    if (!trySubmit(() -> SharedFileSetDependencies.completeWith(done, dismiss))) {
       done.completeExceptionally(
           new IOException("too many requests are pending for this file set. Try again later"));
     }

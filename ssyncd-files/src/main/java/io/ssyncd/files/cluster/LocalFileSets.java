@@ -89,7 +89,7 @@ final class LocalFileSets implements AutoCloseable {
         tree,
         stateFile,
         shared,
-        new FileFilterConsistencyCheck(set, shared.link(), peers, stateFile),
+        new FileFilterConsistencyCheck(set, peers, stateFile),
         new TopDirectoryGuard(tree, shared, peers));
   }
 
@@ -191,10 +191,11 @@ final class LocalFileSets implements AutoCloseable {
       return switch (request.kind()) {
         case CHUNK, WHOLE -> {
           CompletableFuture<byte[]> response = new CompletableFuture<>();
+          FileSet config = set.localDirectory().fileSetConfig();
           disk.execute(
               () ->
-                  respondWithRequestedBlobs(
-                      senderName, set.localDirectory().fileSetConfig(), request, response));
+                  SharedFileSetDependencies.completeWith(
+                      response, () -> readBlobsForAuthorizedMember(senderName, config, request)));
           yield response;
         }
         case RELOAD -> {
@@ -221,26 +222,12 @@ final class LocalFileSets implements AutoCloseable {
   }
 
   /**
-   * Reads the requested file contents and completes the response future. A failure completes the
-   * future with the original, unwrapped exception, because its message is shown to operators on the
-   * requesting member.
-   */
-  private void respondWithRequestedBlobs(
-      String from, FileSet set, FileSetPeerRequest request, CompletableFuture<byte[]> response) {
-    try {
-      response.complete(readBlobsForAuthorizedMember(from, set, request));
-    } catch (IOException | RuntimeException e) {
-      response.completeExceptionally(e);
-    }
-  }
-
-  /**
    * Returns the requested file contents, but only to a member that is configured to hold the file
    * set.
    */
   private byte[] readBlobsForAuthorizedMember(
       String requestingMember, FileSet set, FileSetPeerRequest request) throws IOException {
-    if (FileSetPeerStates.membersAssignedToFileSet(shared.link(), set).stream()
+    if (peers.membersAssignedToFileSet(set).stream()
         .noneMatch(to -> to.name().equals(requestingMember))) {
       throw new IOException(requestingMember + " is not a member of file set " + set.name());
     }

@@ -69,20 +69,8 @@ final class LocallyProposedVersions {
         .anyMatch(each -> wasVersionCreatedByProposal(versions, version, each));
   }
 
-  boolean wasProposedFromLiveDirectory(FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedFrom(versions, version, ProposedFilesOrigin.LIVE_DIRECTORY);
-  }
-
-  /**
-   * Returns whether this member proposed the version with files that did not come from its live
-   * directory. Such files come from {@code ssyncdctl files write --from}, or from restoring an
-   * older version.
-   */
-  boolean wasProposedFromImportedFiles(FileSetVersionHistory versions, FileSetVersion version) {
-    return wasProposedFrom(versions, version, ProposedFilesOrigin.IMPORTED);
-  }
-
-  private boolean wasProposedFrom(
+  /** Returns whether this member proposed the version with files from the given source. */
+  boolean wasProposedFrom(
       FileSetVersionHistory versions, FileSetVersion version, ProposedFilesOrigin source) {
     return sourceByProposal.entrySet().stream()
         .anyMatch(

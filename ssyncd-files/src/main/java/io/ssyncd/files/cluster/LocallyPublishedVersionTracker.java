@@ -149,10 +149,7 @@ final class LocallyPublishedVersionTracker {
   private Manifest fetchManifestOrEmpty(@Nullable FileSetVersion version) throws IOException {
     return version == null
         ? Manifest.EMPTY
-        : context
-            .blobFetcher()
-            .fetchManifest(name, version.manifest(), version.author())
-            .manifest();
+        : context.blobFetcher().fetchManifest(name, version).manifest();
   }
 
   private @Nullable FileSetVersion findVersionCreatedByProposal(

@@ -38,8 +38,12 @@ record MemberRolloutProgress(long version, StepState state, int completedWorkUni
     return new MemberRolloutProgress(version, StepState.REFUSED, 0, reason);
   }
 
-  boolean hasVersionAndState(long expectedVersion, StepState expectedState) {
-    return version == expectedVersion && state == expectedState;
+  boolean isReady(long expectedVersion) {
+    return version == expectedVersion && state == StepState.READY;
+  }
+
+  boolean isRefused(long expectedVersion) {
+    return version == expectedVersion && state == StepState.REFUSED;
   }
 
   void write(DataOutputStream out) throws IOException {

@@ -5,6 +5,7 @@ import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.ClusterLink;
 import java.io.IOException;
 import java.io.InterruptedIOException;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -52,6 +53,19 @@ record SharedFileSetDependencies(
       throw new IOException(errorMessage(e), e);
     } catch (TimeoutException e) {
       throw new IOException("the request timed out after " + TIMEOUT_SECONDS + " s", e);
+    }
+  }
+
+  /**
+   * Runs an operation and completes the future with its result. A failure completes the future with
+   * the original, unwrapped exception, because its message is shown to operators, also on another
+   * member.
+   */
+  static <T> void completeWith(CompletableFuture<T> future, Callable<T> operation) {
+    try {
+      future.complete(operation.call());
+    } catch (Exception e) {
+      future.completeExceptionally(e);
     }
   }
 

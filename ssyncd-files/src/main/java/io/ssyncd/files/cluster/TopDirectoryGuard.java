@@ -170,10 +170,7 @@ final class TopDirectoryGuard {
   private boolean holds(ClusterLink.Member member, FileSetVersion version) {
     FileSetMemberState state = peers.stateOf(member, name);
     return hasInstalled(member, version)
-        || (state != null
-            && state
-                .preparationProgress()
-                .hasVersionAndState(version.number(), MemberRolloutProgress.StepState.READY));
+        || (state != null && state.preparationProgress().isReady(version.number()));
   }
 
   private boolean hasInstalled(ClusterLink.Member member, FileSetVersion version) {
@@ -187,8 +184,6 @@ final class TopDirectoryGuard {
   }
 
   private List<ClusterLink.Member> others() {
-    return FileSetPeerStates.membersAssignedToFileSet(context.link(), tree.fileSetConfig()).stream()
-        .filter(member -> !member.self())
-        .toList();
+    return peers.otherMembersAssignedToFileSet(tree.fileSetConfig());
   }
 }
