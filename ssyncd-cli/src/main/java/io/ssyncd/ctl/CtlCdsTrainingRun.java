@@ -36,7 +36,7 @@ final class CtlCdsTrainingRun {
           "start http shop");
 
   private static final String STATUS =
-      "{'version':1,'node':'lb1','role':'leader','state':'INGESTING','stateSince':'2026-01-01T00:00:00.123Z','leader':'lb1','term':3,'epoch':88,'quorum':true,'inSync':true,'commitIndex':912,'appliedIndex':912,'digest':'9f','members':[{'name':'lb1','address':'10.0.0.1:7777','role':'leader','reachable':true,'appliedIndex':912,'lagEntries':0,'lagMs':0,'clockOffsetMs':0.4}],'sessions':{'http':{'shop':1000},'recent':{'T1':12}},'sources':[{'kind':'http','scope':'shop','connected':true,'started':true,'ingesting':true,'events':5,}],'sinks':[{'kind':'http','scope':'shop','state':'VERIFIED','lastWrite':'2026-01-01T00:00:00Z','lastReport':[{'kind':'http','scope':'shop','applied':1,'unchanged':2,'removed':0,'refused':0,'mismatched':0,'extra':0}]}],'keepalived':{'track':100,'trackWhy':'ready','vip':'here','instances':{'VI':'MASTER'}},'materialise':{'sinks':[]},'warnings':[{'code':'two-nodes','text':'two"
+      "{'version':1,'node':'lb1','role':'leader','state':'INGESTING','stateSince':'2026-01-01T00:00:00.123Z','leader':'lb1','term':3,'epoch':88,'quorum':true,'inSync':true,'commitIndex':912,'appliedIndex':912,'digest':'9f','members':[{'name':'lb1','address':'10.0.0.1:7777','role':'leader','reachable':true,'appliedIndex':912,'lagEntries':0,'lagMs':0,'clockOffsetMs':0.4}],'sessions':{'http':{'shop':1000},'recent':{'T1':12}},'sources':[{'kind':'http','scope':'shop','connected':true,'started':true,'ingesting':true,'events':5}],'sinks':[{'kind':'http','scope':'shop','state':'VERIFIED','lastWrite':'2026-01-01T00:00:00Z','lastReport':[{'kind':'http','scope':'shop','applied':1,'unchanged':2,'removed':0,'refused':0,'mismatched':0,'extra':0}]}],'keepalived':{'track':100,'trackWhy':'ready','vip':'here','instances':{'VI':'MASTER'}},'materialise':{'sinks':[]},'warnings':[{'code':'two-nodes','text':'two"
           + " members'}],'mode':'master'}";
 
   private static final String ITEM =
@@ -46,17 +46,19 @@ final class CtlCdsTrainingRun {
 
   /** The arguments are ignored. */
   public static void main(String[] args) throws IOException {
+    run(new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8));
+  }
+
+  static void run(PrintStream output) throws IOException {
     Path dir = Files.createTempDirectory("ssyncdctl");
     Path socket = dir.resolve("s");
     try (ServerSocketChannel daemon = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
       daemon.bind(UnixDomainSocketAddress.of(socket));
       Threads.startDaemon("daemon", () -> serveCannedResponses(daemon));
-      PrintStream discardedOutput =
-          new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);
       for (String line : TRAINING_COMMANDS) {
         Stream<String> all =
             Stream.concat(Stream.of("--socket", socket.toString()), Stream.of(line.split(" ")));
-        Main.run(discardedOutput, discardedOutput, all.toArray(String[]::new));
+        Main.run(output, output, all.toArray(String[]::new));
       }
     } finally {
       Files.deleteIfExists(socket);
