@@ -243,7 +243,8 @@ public final class TopScreenFormatter {
           count.sessions());
     }
     out.append(grid);
-    out.append(TextGrid.formatOmitted(backends.size() - maxRows + top.moreBackends(), ""));
+    long omitted = Math.max(0, backends.size() - maxRows) + top.moreBackends();
+    out.append(TextGrid.formatOmitted(omitted, ""));
   }
 
   private String formatRecentLeaderChangeList() {

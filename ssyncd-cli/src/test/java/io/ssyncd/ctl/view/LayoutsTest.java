@@ -482,6 +482,18 @@ class LayoutsTest {
   }
 
   @Test
+  void topCommandCountsTheBackendsThatTheDaemonOmitted() {
+    ObjectNode json = healthyStatus(3, 0).put("moreBackends", 7);
+    json.putArray("feeds");
+    json.putArray("scopes");
+    json.putArray("backends").addObject().put("scope", "ip a b").put("data", "0x200");
+    TopResponse top = ResponseJson.read(json, TopResponse.class);
+
+    assertThat(TopScreenFormatter.format(top, ReplicationRates.betweenSamples(top, top), 100))
+        .contains("and 7 more");
+  }
+
+  @Test
   void topCommandOutputFitsTerminalWithExtremeValues() {
     ObjectNode top = extremeStatus();
     top.put("changes", Long.MAX_VALUE).put("moreBackends", 7);
