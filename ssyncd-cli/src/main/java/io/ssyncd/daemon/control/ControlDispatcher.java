@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.control;
 
+import io.ssyncd.daemon.control.records.DeletionHandlers;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -12,15 +13,12 @@ import io.ssyncd.daemon.control.api.UntrustedText;
 import io.ssyncd.daemon.control.cluster.HandoverHandlers;
 import io.ssyncd.daemon.control.cluster.MembershipHandlers;
 import io.ssyncd.daemon.control.cluster.WaitForLeaderHandler;
-import io.ssyncd.daemon.control.records.ClearHandler;
 import io.ssyncd.daemon.control.records.FindAndHistoryHandlers;
 import io.ssyncd.daemon.control.records.OverrideHandlers;
-import io.ssyncd.daemon.control.records.PurgeHandler;
 import io.ssyncd.daemon.control.records.RecordQueryHandlers;
 import io.ssyncd.daemon.control.records.ReplicationStartStopHandlers;
 import io.ssyncd.daemon.control.records.SnapshotHandlers;
 import io.ssyncd.daemon.control.records.StickTableArgument;
-import io.ssyncd.daemon.control.records.UnbanHandler;
 import io.ssyncd.daemon.control.records.WriteHandler;
 import io.ssyncd.daemon.control.status.StatusHandlers;
 import io.ssyncd.log.LogUnavailableException;
@@ -72,8 +70,8 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(new MembershipHandlers(node).handlersByCommand());
     register(new RecordQueryHandlers(node).handlersByName());
     register(new ReplicationStartStopHandlers(node).handlersByCommand());
-    register(Map.of("clear", new ClearHandler(node)));
-    register(Map.of("purge", new PurgeHandler(node), "unban", new UnbanHandler(node)));
+    Map<String, ControlHandler> deletions = new DeletionHandlers(node).handlersByName();
+    register(deletions);
     register(new OverrideHandlers(node).handlersByName());
     register(Map.of("write", new WriteHandler(node, /* pairMode= */ false)));
     register(new SnapshotHandlers(node, holdsFileSetHistory).handlersByName());
@@ -81,7 +79,7 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     register(new FindAndHistoryHandlers(node).handlersByCommand());
     for (String name :
         List.of("show", "count", "watch", "clear", "purge", "unban", "write", "find", "history")) {
-      boolean deletes = Set.of("clear", "purge", "unban").contains(name);
+      boolean deletes = deletions.containsKey(name);
       byName.computeIfPresent(
           name, (same, handler) -> new StickTableArgument(node, deletes, handler));
     }

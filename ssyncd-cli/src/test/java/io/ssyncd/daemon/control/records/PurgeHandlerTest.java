@@ -41,7 +41,7 @@ class PurgeHandlerTest {
           request().put("olderThanSeconds", 0), request().put("key", "abc").put("scope", "f3")
         }) {
       SecretRedactor masked = FakeLocalRecordView.redactor(key -> true);
-      assertThat(PurgeHandler.parseRecordFilter(request, NOW_MS, masked).test(KEY))
+      assertThat(DeletionHandlers.parseRecordFilter(request, NOW_MS, masked).test(KEY))
           .isEqualTo(!request.has("key"));
       assertThat(masked.wereSecretKeysExcludedFromSearch()).as("%s", request).isFalse();
     }
@@ -82,7 +82,7 @@ class PurgeHandlerTest {
   }
 
   private static Predicate<SessionRecord> parseFilter(ObjectNode request) {
-    return PurgeHandler.parseRecordFilter(
+    return DeletionHandlers.parseRecordFilter(
         request, NOW_MS, FakeLocalRecordView.redactor(key -> false));
   }
 

@@ -1,0 +1,281 @@
+package io.ssyncd.daemon.control.records;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.ssyncd.cli.response.FarmOrTableRecordCount;
+import io.ssyncd.cli.response.PurgeResponse;
+import io.ssyncd.cli.response.RecordResponses.ClearResponse;
+import io.ssyncd.cli.response.UnbanResponse;
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
+import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
+import io.ssyncd.daemon.control.api.ControlHandler;
+import io.ssyncd.daemon.control.api.ControlResponse;
+import io.ssyncd.daemon.control.api.ExitCode;
+import io.ssyncd.daemon.control.api.NotPermittedException;
+import io.ssyncd.daemon.control.api.SecretRedactor;
+import io.ssyncd.daemon.control.api.UntrustedText;
+import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.node.EndpointFactory;
+import io.ssyncd.node.NodeStatus;
+import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.internal.PurgeReport;
+import io.ssyncd.node.internal.UnknownFarmException;
+import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import io.ssyncd.session.SessionRecord;
+import io.ssyncd.table.TableView;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.SortedMap;
+import java.util.function.Predicate;
+
+/** Handles the requests that delete replicated records. */
+public final class DeletionHandlers {
+  private static final long MAX_AGE_SECONDS = 100L * 365 * 24 * 3600;
+
+  private final SyncNode node;
+
+  public DeletionHandlers(SyncNode node) {
+    this.node = node;
+  }
+
+  public Map<String, ControlHandler> handlersByName() {
+    return Map.of(
+        "clear", this::handleClear, "purge", this::handlePurge, "unban", this::handleUnban);
+  }
+
+  /**
+   * Handles the {@code clear} request, which deletes replicated records. For xt_recent tables and
+   * nftables maps, the request may also remove entries from this host's kernel. The response field
+   * {@code emptied} gives the number of entries removed from each kernel table or map.
+   */
+  private void handleClear(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, UnknownFarmException, LogUnavailableException {
+    ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
+    Kind kind = kinds.parseKind(request);
+    Scope scope = kinds.parseOptionalFarmOrTable(request);
+    if (kind.isOverride()) {
+      node.commitLocalOverrides();
+    }
+    boolean absentFromCluster =
+        !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
+    SortedMap<Scope, Integer> cleared =
+        ClusterResponseWaiter.awaitClusterResponse(node.clear(kind, scope));
+    if (absentFromCluster && cleared.isEmpty()) {
+      reply.sendError(
+          ExitCode.REFUSED,
+          "there is nothing to clear: neither the cluster nor this host has records of " + scope);
+      return;
+    }
+    reply.sendResult(ExitCode.OK, ClearResponse.of(cleared));
+  }
+
+  /**
+   * Handles the {@code purge} request, which erases the records selected by {@code key}, {@code
+   * address}, {@code olderThanSeconds}, {@code kind} and {@code scope}. With {@code dryRun}, the
+   * records are only counted. Overrides match only if {@code kind} names them. The key and address
+   * are never logged.
+   */
+  private void handlePurge(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
+    boolean dryRun = request.path("dryRun").asBoolean();
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    PurgeReport report =
+        node.purge(parseRecordFilter(request, System.currentTimeMillis(), redactor), dryRun);
+    String key = request.path("key").asText();
+    if (report.purged().isEmpty() && SearchTerm.looksLikeRedactedSessionKey(key)) {
+      reply.sendError(
+          ExitCode.NOT_FOUND,
+          "no session has the name "
+              + key
+              + ". Secret session keys are shown as hidden-... names, which change when the daemon"
+              + " restarts. Get the current name from ssyncdctl show");
+      return;
+    }
+    String address = request.path("address").asText();
+    if (report.purged().isEmpty() && !address.isEmpty() && !SearchTerm.isIpOrMacAddress(address)) {
+      reply.sendError(
+          ExitCode.USAGE,
+          "no session matches, and the argument is not an IP address: "
+              + UntrustedText.quote(address));
+      return;
+    }
+    boolean onlySecretsSkipped =
+        report.purged().isEmpty() && redactor.wereSecretKeysExcludedFromSearch();
+    List<Scope> undeletableScopes =
+        dryRun
+            ? List.of()
+            : findKernelTablesWithoutDeleteSupport(
+                report, redactor.nonRedactingConverter().kinds());
+    int done =
+        undeletableScopes.isEmpty()
+            ? onlySecretsSkipped ? ExitCode.NO_PERMISSION : ExitCode.OK
+            : ExitCode.REFUSED;
+    String result = report.complete() && undeletableScopes.isEmpty() ? "done" : "incomplete";
+    reply.sendResult(
+        report.complete() ? done : ExitCode.TRY_AGAIN,
+        new PurgeResponse(
+            1,
+            dryRun ? "dry-run" : result,
+            FarmOrTableRecordCount.listOf(report.purged()),
+            report.index(),
+            new PurgeResponse.ErasureProgress(report.done(), report.open(), report.away()),
+            undeletableScopes.stream().map(Scope::toString).toList(),
+            redactor.wereSecretKeysExcludedFromSearch()));
+  }
+
+  /**
+   * Returns the affected kernel tables and maps in which ssyncd cannot delete entries. The purged
+   * entries remain there, so the response lists these tables and maps for the operator.
+   *
+   * <p>Pound also keeps purged sessions until they expire. Pound farms are not listed, because the
+   * manual documents that limitation.
+   */
+  private static List<Scope> findKernelTablesWithoutDeleteSupport(
+      PurgeReport report, ConfiguredRecordKinds kinds) {
+    return report.purged().keySet().stream()
+        .filter(scope -> !scope.kind().isProxy() && !scope.kind().isOverride())
+        .filter(
+            scope -> {
+              EndpointFactory kind = kinds.endpointFactoryFor(scope.kind());
+              return kind != null && !kind.forgets();
+            })
+        .toList();
+  }
+
+  /**
+   * Returns a predicate that selects the records to purge.
+   *
+   * @param redactor prevents unauthorized clients from matching secret keys
+   */
+  static Predicate<SessionRecord> parseRecordFilter(
+      ObjectNode request, long nowMs, SecretRedactor redactor) {
+    List<Predicate<SessionRecord>> all = new ArrayList<>();
+    if (request.hasNonNull("kind")) {
+      var kind = redactor.nonRedactingConverter().kinds().parseKind(request);
+      all.add(record -> record.key().kind() == kind);
+    } else {
+      all.add(record -> !record.key().kind().isOverride());
+    }
+    if (request.hasNonNull("scope")) {
+      String scope = request.path("scope").asText();
+      all.add(record -> record.key().scopeName().equals(scope));
+    }
+    int scopeFilterCount = all.size();
+    if (request.hasNonNull("olderThanSeconds")) {
+      long seconds = request.path("olderThanSeconds").asLong(-1);
+      if (seconds < 0 || seconds > MAX_AGE_SECONDS) {
+        throw new IllegalArgumentException("the age must be between 0 s and 100 years");
+      }
+      long since = nowMs - seconds * 1000;
+      all.add(record -> record.usedMs() < since);
+    }
+    if (request.hasNonNull("key")) {
+      SearchTerm key = SearchTerm.parse(request.path("key").asText(), redactor);
+      all.add(record -> key.matchesKeyOrAlias(record.key()));
+    }
+    if (request.hasNonNull("address")) {
+      SearchTerm address = SearchTerm.parse(request.path("address").asText(), redactor);
+      all.add(record -> address.matchesRecord(record.key()));
+    }
+    if (all.size() == scopeFilterCount) {
+      throw new IllegalArgumentException(
+          "specify a session key, a client address or a minimum age to purge; to delete all"
+              + " records, use ssyncdctl clear");
+    }
+    return record -> all.stream().allMatch(each -> each.test(record));
+  }
+
+  /**
+   * Handles the {@code unban} request, which deletes the {@code client} from all tables, or from
+   * those of a {@code kind} or {@code scope}. The client is never logged.
+   */
+  private void handleUnban(ObjectNode request, ControlResponse reply)
+      throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
+    NodeStatus status = node.status();
+    if (status.members().stream()
+        .anyMatch(each -> each.witness() && each.name().equals(status.node()))) {
+      reply.sendError(ExitCode.REFUSED, "a witness knows no tables; run unban on a balancer");
+      return;
+    }
+    SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
+    String client = request.path("client").asText();
+    Set<SessionKey> keys = findKeys(request, client, redactor);
+    boolean skipped = redactor.wereSecretKeysExcludedFromSearch();
+    if (keys.isEmpty()) {
+      reply.sendError(
+          skipped ? ExitCode.NO_PERMISSION : ExitCode.NOT_FOUND,
+          skipped
+              ? "the key can only be in tables with secret keys, which this user may not search"
+              : "no replicated or summed table can hold this address or key");
+      return;
+    }
+    for (SessionKey key : keys) {
+      if (node.table().stoppedFeeds().contains(Feed.of(key))) {
+        reply.sendError(
+            ExitCode.REFUSED,
+            "nothing was removed, because the replication of "
+                + key.kind().word()
+                + " is stopped; start it, or select other tables with --kind");
+        return;
+      }
+    }
+    PurgeReport report = node.unban(keys);
+    reply.sendResult(
+        report.complete() ? ExitCode.OK : ExitCode.TRY_AGAIN,
+        new UnbanResponse(
+            1,
+            keys.stream().map(key -> key.scope().toString()).distinct().sorted().toList(),
+            FarmOrTableRecordCount.listOf(report.purged()),
+            report.index(),
+            report.done(),
+            report.open(),
+            report.away(),
+            skipped));
+  }
+
+  private Set<SessionKey> findKeys(ObjectNode request, String client, SecretRedactor redactor)
+      throws LogUnavailableException {
+    SearchTerm term = SearchTerm.parse(client, redactor);
+    Kind only =
+        request.hasNonNull("kind")
+            ? redactor.nonRedactingConverter().kinds().parseKind(request)
+            : null;
+    boolean alias = SearchTerm.looksLikeRedactedSessionKey(client);
+    Set<SessionKey> keys = new LinkedHashSet<>();
+    for (EndpointFactory factory : node.kinds()) {
+      Kind kind = factory.kind();
+      if (factory.forgets() && !kind.isOverride() && (only == null || kind == only)) {
+        keys.addAll(
+            alias
+                ? search(kind, term)
+                : factory.keysOf(
+                    term.bytes(),
+                    term::matchesRecord,
+                    node.table(),
+                    node.endpointOf(kind).orElse(null)));
+      }
+    }
+    if (request.hasNonNull("scope")) {
+      keys.removeIf(key -> !key.scopeName().equals(request.path("scope").asText()));
+    }
+    keys.removeIf(key -> !alias && !redactor.isMatchVisibleToClient(key, true));
+    return keys;
+  }
+
+  /** An alias is a hash of its key, so it cannot be looked up. */
+  private List<SessionKey> search(Kind kind, SearchTerm alias) {
+    TableView table = node.table();
+    return table.counts().keySet().stream()
+        .filter(scope -> scope.kind() == kind)
+        .flatMap(scope -> table.records(scope).stream())
+        .map(SessionRecord::key)
+        .filter(alias::matchesKeyOrAlias)
+        .toList();
+  }
+}
