@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.control;
 
-import io.ssyncd.daemon.control.records.DeletionHandlers;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.ServiceSummaries;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -12,7 +11,7 @@ import io.ssyncd.daemon.control.api.OptionalServiceControl;
 import io.ssyncd.daemon.control.api.UntrustedText;
 import io.ssyncd.daemon.control.cluster.HandoverHandlers;
 import io.ssyncd.daemon.control.cluster.MembershipHandlers;
-import io.ssyncd.daemon.control.cluster.WaitForLeaderHandler;
+import io.ssyncd.daemon.control.records.DeletionHandlers;
 import io.ssyncd.daemon.control.records.FindAndHistoryHandlers;
 import io.ssyncd.daemon.control.records.OverrideHandlers;
 import io.ssyncd.daemon.control.records.RecordQueryHandlers;
@@ -30,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -42,6 +42,9 @@ import org.slf4j.LoggerFactory;
  */
 public final class ControlDispatcher implements ControlRequestDispatcher {
   private static final Logger log = LoggerFactory.getLogger(ControlDispatcher.class);
+
+  private static final Duration LEADER_WAIT = Duration.ofSeconds(10);
+  private static final Duration LEADER_POLL = Duration.ofMillis(50);
 
   private final Map<String, ControlHandler> byName = new TreeMap<>();
 
@@ -93,10 +96,29 @@ public final class ControlDispatcher implements ControlRequestDispatcher {
     ControlDispatcher dispatcher = new ControlDispatcher(node, stopDaemon);
     dispatcher.byName.put("write", new WriteHandler(node, /* pairMode= */ true));
     for (String name : Set.of("mode", "show", "count")) {
-      dispatcher.byName.computeIfPresent(
-          name, (same, handler) -> new WaitForLeaderHandler(node, handler));
+      dispatcher.byName.computeIfPresent(name, (same, handler) -> waitingForLeader(node, handler));
     }
     return dispatcher;
+  }
+
+  /**
+   * Wraps a handler, and delays its requests until this member knows the Raft leader. The delay
+   * helps scripts that query the member's role immediately after starting the daemon. Requests are
+   * delayed only during the first 10 s after startup.
+   */
+  private static ControlHandler waitingForLeader(SyncNode node, ControlHandler handler) {
+    long deadlineNanos = System.nanoTime() + LEADER_WAIT.toNanos();
+    AtomicBoolean leaderSeen = new AtomicBoolean();
+    return (request, reply) -> {
+      while (!leaderSeen.get() && System.nanoTime() - deadlineNanos < 0) {
+        if (node.status().leader() == null) {
+          Thread.sleep(LEADER_POLL.toMillis());
+        } else {
+          leaderSeen.set(true);
+        }
+      }
+      handler.handle(request, reply);
+    };
   }
 
   /**
