@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.files;
 
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -53,7 +54,7 @@ import org.slf4j.LoggerFactory;
 final class FileSetHandlers {
   private static final Logger log = LoggerFactory.getLogger(FileSetHandlers.class);
 
-  private static final long PROGRESS_INTERVAL_MS = 500;
+  
 
   private static final int MAX_DIFF_FILES = 1000;
 
@@ -516,39 +517,15 @@ final class FileSetHandlers {
   private static <T> T awaitWhileSendingProgress(
       CompletableFuture<T> operation, Supplier<String> progress, ControlResponse reply)
       throws IOException, InterruptedException, FileSetRefusedException, LogUnavailableException {
-    while (true) {
-      try {
-        return operation.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
-      } catch (TimeoutException notYet) {
-        reply.sendProgress(progress.get());
-      } catch (ExecutionException e) {
-        throw rethrowOrWrap(e.getCause() == null ? e : e.getCause());
+    try {
+      return ClusterResponseWaiter.awaitWithProgress(operation, progress, reply);
+    } catch (ExecutionException e) {
+      if (e.getCause() instanceof FileSetRefusedException refused) {
+        throw refused;
       }
+      throw ClusterResponseWaiter.rethrowOrWrap(e, "a file set command failed unexpectedly");
     }
   }
 
-  /**
-   * Throws {@code cause} if it is an expected failure, such as a rejection or an I/O error, so that
-   * the handler can report it to the client. Any other cause is a bug.
-   *
-   * @return an IllegalStateException that wraps the unexpected cause, for the caller to throw
-   */
-  private static IllegalStateException rethrowOrWrap(Throwable cause)
-      throws FileSetRefusedException, LogUnavailableException {
-    if (cause instanceof FileSetRefusedException refused) {
-      throw refused;
-    }
-    if (cause instanceof LogUnavailableException unavailable) {
-      throw unavailable;
-    }
-    if (cause instanceof IllegalArgumentException misuse) {
-      throw misuse;
-    }
-    if (cause instanceof IOException failed) {
-      // This IOException came from the disk or from another member. Convert it to another exception
-      // type, because callers interpret an IOException as a disconnected control client.
-      throw new LogUnavailableException(String.valueOf(failed.getMessage()), failed);
-    }
-    return new IllegalStateException("a file set command failed unexpectedly", cause);
-  }
+
 }

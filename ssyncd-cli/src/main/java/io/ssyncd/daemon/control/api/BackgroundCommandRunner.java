@@ -6,12 +6,10 @@ import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Predicate;
 import java.util.function.ToIntFunction;
 
@@ -21,7 +19,6 @@ import java.util.function.ToIntFunction;
  * connection but does not cancel the command.
  */
 public final class BackgroundCommandRunner {
-  private static final long PROGRESS_INTERVAL_MS = 500;
 
   private final String subject;
   private final int maxConcurrent;
@@ -52,7 +49,11 @@ public final class BackgroundCommandRunner {
       Callable<T> command, ToIntFunction<? super T> exitCode, ControlResponse reply)
       throws IOException, InterruptedException {
     try {
-      T result = awaitWithProgress(threads.submit(command), reply);
+      T result =
+          ClusterResponseWaiter.awaitWithProgress(
+              threads.submit(command),
+              () -> "waiting for the " + subject + " command to finish",
+              reply);
       reply.sendResult(exitCode.applyAsInt(result), result);
     } catch (RejectedExecutionException e) {
       reply.sendError(
@@ -66,17 +67,6 @@ public final class BackgroundCommandRunner {
       reply.sendError(
           isRefusal.test(failure) ? ExitCode.REFUSED : ExitCode.TRY_AGAIN,
           Objects.requireNonNullElse(failure.getMessage(), failure.toString()));
-    }
-  }
-
-  private <T> T awaitWithProgress(Future<T> result, ControlResponse reply)
-      throws IOException, InterruptedException, ExecutionException {
-    while (true) {
-      try {
-        return result.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
-      } catch (TimeoutException notYet) {
-        reply.sendProgress("waiting for the " + subject + " command to finish");
-      }
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.daemon.control.api;
 
+import com.google.common.base.Throwables;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.internal.UnknownFarmException;
 import java.io.IOException;
@@ -7,16 +8,20 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 
-/** Waits for the result of an asynchronous cluster request, with a timeout. */
+/** Waits for the result of an asynchronous cluster request. */
 public final class ClusterResponseWaiter {
   /**
    * How long a command waits for its change to be committed to the Raft log. A commit normally
    * takes milliseconds, so a timeout indicates that there is no quorum.
    */
-  public static final long COMMIT_TIMEOUT_SECONDS = 10;
+  private static final long COMMIT_TIMEOUT_SECONDS = 10;
+
+  private static final long PROGRESS_INTERVAL_MS = 500;
 
   private ClusterResponseWaiter() {}
 
@@ -63,20 +68,47 @@ public final class ClusterResponseWaiter {
               + " s; the request may still take effect later",
           e);
     } catch (ExecutionException e) {
-      Throwable cause = e.getCause() == null ? e : e.getCause();
-      if (cause instanceof IllegalArgumentException refused) {
-        throw refused;
-      }
-      if (cause instanceof UnknownFarmException unknown) {
+      if (e.getCause() instanceof UnknownFarmException unknown) {
         throw unknown;
       }
-      if (cause instanceof LogUnavailableException unavailable) {
-        throw unavailable;
-      }
-      if (cause instanceof IOException) {
-        throw new LogUnavailableException(String.valueOf(cause.getMessage()), cause);
-      }
-      throw new IllegalStateException("a request to the cluster failed", cause);
+      throw rethrowOrWrap(e, "a request to the cluster failed");
     }
+  }
+
+  /**
+   * Waits without a timeout, and sends progress messages. The operation continues even if the
+   * client disconnects.
+   *
+   * @throws IOException if the client has disconnected
+   */
+  public static <T> T awaitWithProgress(
+      Future<T> operation, Supplier<String> progress, ControlResponse reply)
+      throws IOException, InterruptedException, ExecutionException {
+    while (true) {
+      try {
+        return operation.get(PROGRESS_INTERVAL_MS, TimeUnit.MILLISECONDS);
+      } catch (TimeoutException notYet) {
+        reply.sendProgress(progress.get());
+      }
+    }
+  }
+
+  /**
+   * Throws the cause if it is an expected failure, such as an invalid request or an I/O error, so
+   * that the dispatcher can report it to the client. Any other cause is a bug.
+   *
+   * @return an IllegalStateException that wraps the unexpected cause, for the caller to throw
+   */
+  public static IllegalStateException rethrowOrWrap(ExecutionException failure, String bugMessage)
+      throws LogUnavailableException {
+    Throwable cause = failure.getCause() == null ? failure : failure.getCause();
+    Throwables.throwIfInstanceOf(cause, IllegalArgumentException.class);
+    Throwables.throwIfInstanceOf(cause, LogUnavailableException.class);
+    if (cause instanceof IOException) {
+      // This IOException came from the disk or from another member. Convert it to another exception
+      // type, because callers interpret an IOException as a disconnected control client.
+      throw new LogUnavailableException(String.valueOf(cause.getMessage()), cause);
+    }
+    return new IllegalStateException(bugMessage, cause);
   }
 }
