@@ -88,8 +88,13 @@ public record ControlClientCredentials(String user, ControlAccessRole role) {
    * @throws NotPermittedException if the cluster holds secret keys that this client may not see
    */
   public void requirePermissionToAddSessions(SyncNode node) throws NotPermittedException {
-    if (SecretRedactor.alwaysRedacting(node::isSecret, RecordJsonConverter.forNode(node), this)
-        .containsSecretsHiddenFromClient(node.table())) {
+    SecretRedactor redactor =
+        new SecretRedactor(
+            node::isSecret,
+            RecordJsonConverter.forNode(node),
+            canSeeSecrets(),
+            /* reveal= */ false);
+    if (redactor.containsSecretsHiddenFromClient(node.table())) {
       throw new NotPermittedException(
           "this cluster holds session keys that may be passwords, or map entries, so only "
               + SECRET_READERS_TEXT

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.ssyncd.node.warning.ClientDataRedactor;
+import java.util.Map;
 import java.util.Set;
 
 /** Removes {@linkplain ClientDataRedactor private text} from the messages in a response. */
@@ -21,15 +22,10 @@ public final class PrivateText {
   /** Returns a copy without private text. */
   public static ObjectNode strip(ObjectNode response) {
     ObjectNode copy = response.objectNode();
-    response
-        .properties()
-        .forEach(
-            field ->
-                copy.set(
-                    field.getKey(),
-                    DATA_FIELDS.contains(field.getKey())
-                        ? field.getValue()
-                        : stripValue(field.getValue())));
+    for (Map.Entry<String, JsonNode> field : response.properties()) {
+      JsonNode value = field.getValue();
+      copy.set(field.getKey(), DATA_FIELDS.contains(field.getKey()) ? value : stripValue(value));
+    }
     return copy;
   }
 

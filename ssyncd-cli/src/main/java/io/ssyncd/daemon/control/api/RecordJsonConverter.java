@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.control.api;
 
-import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.node.EndpointFactory;
@@ -10,6 +9,7 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.session.internal.KeyName;
+import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -79,6 +79,10 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
     return localFields.isEmpty() ? poundServiceFieldsFromKey(key) : localFields;
   }
 
+  public ObjectNode poundServiceToJson(SessionKey key) {
+    return copyFieldsToJson(poundServiceFields(key), JSON.objectNode());
+  }
+
   /**
    * Returns the JSON fields that identify the record's Pound listener and service. The values come
    * from the replicated key, without a lookup in this host's pound.cfg.
@@ -118,10 +122,7 @@ public record RecordJsonConverter(ConfiguredRecordKinds kinds, HostRecords local
     } else if (value instanceof Boolean is) {
       item.put(name, is);
     } else if (value instanceof long[] numbers) {
-      ArrayNode array = item.putArray(name);
-      for (long number : numbers) {
-        array.add(number);
-      }
+      Arrays.stream(numbers).forEach(item.putArray(name)::add);
     } else {
       item.put(name, value == null ? null : value.toString());
     }

@@ -92,18 +92,6 @@ public final class SecretRedactor {
     return new SecretRedactor(isSecretKey, converter, credentials.canSeeSecrets(), reveal);
   }
 
-  /**
-   * Creates a redactor that never outputs secret keys, even to a client that is authorized to see
-   * them.
-   */
-  static SecretRedactor alwaysRedacting(
-      Predicate<SessionKey> isSecretKey,
-      RecordJsonConverter converter,
-      ControlClientCredentials credentials) {
-    return new SecretRedactor(
-        isSecretKey, converter, credentials.canSeeSecrets(), /* reveal= */ false);
-  }
-
   /** Returns the record as JSON, with a hidden session key replaced by null. */
   public ObjectNode recordToJson(SessionRecord record) {
     return redactContents(record.key(), redactKey(record.key(), json.recordToJson(record)));

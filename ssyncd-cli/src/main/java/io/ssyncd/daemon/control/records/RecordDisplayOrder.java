@@ -21,20 +21,14 @@ final class RecordDisplayOrder {
   private RecordDisplayOrder() {}
 
   /** Identifies a group of records: one service of a farm, or a whole table or map. */
-  private record RecordGroupKey(Kind kind, String scope, Fields fields)
-      implements Comparable<RecordGroupKey> {
-    private static final Comparator<RecordGroupKey> ORDER =
+  private record RecordGroupKey(Kind kind, String scope, Fields fields) {
+    static final Comparator<RecordGroupKey> ORDER =
         Comparator.comparing(RecordGroupKey::kind)
             .thenComparing(RecordGroupKey::scope)
             .thenComparing(RecordGroupKey::fields);
 
     static RecordGroupKey of(SessionKey key, Fields fields) {
       return new RecordGroupKey(key.kind(), key.scopeName(), fields);
-    }
-
-    @Override
-    public int compareTo(RecordGroupKey other) {
-      return ORDER.compare(this, other);
     }
   }
 
@@ -100,7 +94,7 @@ final class RecordDisplayOrder {
               part -> new ArrayList<>())
           .add(record);
     }
-    SortedMap<RecordGroupKey, List<SessionRecord>> parts = new TreeMap<>();
+    SortedMap<RecordGroupKey, List<SessionRecord>> parts = new TreeMap<>(RecordGroupKey.ORDER);
     for (List<SessionRecord> equal : byStoredService.values()) {
       SessionKey first = equal.get(0).key();
       parts

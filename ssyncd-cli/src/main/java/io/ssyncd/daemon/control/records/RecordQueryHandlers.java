@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.control.records;
 
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.cli.response.RecordResponses.ListingResponse;
 import io.ssyncd.cli.response.RecordResponses.RecordCountView;
@@ -31,7 +30,6 @@ import java.util.TreeMap;
  * replicated state.
  */
 public final class RecordQueryHandlers {
-  private static final JsonNodeFactory JSON = JsonNodeFactory.instance;
 
   private final SyncNode node;
 
@@ -129,12 +127,10 @@ public final class RecordQueryHandlers {
     List<ServiceCount> services = new ArrayList<>();
     for (List<SessionRecord> part :
         RecordDisplayOrder.groupByService(sessionCountsBySampleSession.keySet(), converter)) {
-      ObjectNode service =
-          RecordJsonConverter.copyFieldsToJson(
-              converter.poundServiceFields(part.get(0).key()), JSON.objectNode());
+
       services.add(
           new ServiceCount(
-              new RecordView(service),
+              new RecordView(converter.poundServiceToJson(part.get(0).key())),
               part.stream().mapToInt(sessionCountsBySampleSession::get).sum()));
     }
     return services;

@@ -69,7 +69,8 @@ public final class SnapshotHandlers {
     }
     OutputStream to = new BufferedOutputStream(new ReplyOutputStream(reply), CHUNK_BYTES);
     boolean allowStale = request.path("allowStale").asBoolean();
-    boolean stale = allowStale && !(node.status().quorum() && isCurrentMember());
+    boolean stale =
+        allowStale && (!node.status().quorum() || node.replicaState() == ReplicaState.REMOVED);
     Optional<SavedTable> saved;
     try {
       saved =
@@ -104,12 +105,8 @@ public final class SnapshotHandlers {
             SnapshotHeader.of(saved.get()), stale, stale ? Optional.of(notice) : Optional.empty()));
   }
 
-  private boolean isCurrentMember() {
-    return node.replicaState() != ReplicaState.REMOVED;
-  }
-
   private void handleRestore(ObjectNode request, ControlResponse reply)
-      throws IOException, InterruptedException {
+      throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     InputStream body = reply.requestBody();
     try {
       reply.clientCredentials().requirePermissionToAddSessions(node);
@@ -125,25 +122,21 @@ public final class SnapshotHandlers {
               report.index(),
               report.kept(),
               RestoreResponse.countSkippedOverrides(report.saved(), included)));
-    } catch (IllegalArgumentException e) {
-      drainBodyAndSendError(body, reply, ExitCode.USAGE, e);
     } catch (UnusableSnapshotException | RestoreRefusedException e) {
-      drainBodyAndSendError(body, reply, ExitCode.REFUSED, e);
-    } catch (LogUnavailableException e) {
-      drainBodyAndSendError(body, reply, ExitCode.TRY_AGAIN, e);
-    } catch (NotPermittedException e) {
-      drainBodyAndSendError(body, reply, ExitCode.NO_PERMISSION, e);
+      discardRest(body);
+      reply.sendError(ExitCode.REFUSED, String.valueOf(e.getMessage()));
+    } catch (IllegalArgumentException | LogUnavailableException | NotPermittedException e) {
+      discardRest(body);
+      throw e;
     }
   }
 
   /**
-   * Discards the rest of the request body, then sends the error. Closing the socket with unread
+   * Discards the rest of the request body before an error is sent. Closing the socket with unread
    * bytes would reset the connection, and the client would lose the error.
    */
-  private static void drainBodyAndSendError(
-      InputStream body, ControlResponse reply, int exitCode, Exception cause) throws IOException {
+  private static void discardRest(InputStream body) throws IOException {
     body.transferTo(OutputStream.nullOutputStream());
-    reply.sendError(exitCode, String.valueOf(cause.getMessage()));
   }
 
   private void handleAbandonSnapshotRestore(ControlResponse reply)

@@ -80,13 +80,6 @@ final class WatchCommandStream implements TableListener {
    * isSnapshotRestore} is true, a snapshot that replaced the entire state.
    */
   private record QueuedStateChange(long index, @Nullable Entry entry, boolean isSnapshotRestore) {
-    static QueuedStateChange ofLogEntry(long logIndex, @Nullable Entry entry) {
-      return new QueuedStateChange(logIndex, entry, /* isSnapshotRestore= */ false);
-    }
-
-    static QueuedStateChange ofSnapshotRestore(long index) {
-      return new QueuedStateChange(index, null, /* isSnapshotRestore= */ true);
-    }
 
     /**
      * Returns how much of the client's queue capacity this change uses: one unit for the log entry,
@@ -99,12 +92,13 @@ final class WatchCommandStream implements TableListener {
 
   @Override
   public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    enqueue(QueuedStateChange.ofLogEntry(index, outcome == Outcome.APPLIED ? entry : null));
+    Entry applied = outcome == Outcome.APPLIED ? entry : null;
+    enqueue(new QueuedStateChange(index, applied, /* isSnapshotRestore= */ false));
   }
 
   @Override
   public void restored(long index) {
-    enqueue(QueuedStateChange.ofSnapshotRestore(index));
+    enqueue(new QueuedStateChange(index, null, /* isSnapshotRestore= */ true));
   }
 
   private void enqueue(QueuedStateChange change) {
@@ -122,7 +116,7 @@ final class WatchCommandStream implements TableListener {
     evicted = true;
     // The streaming thread may be blocked on the empty queue. Add a dummy entry to wake the thread,
     // so that it ends the stream immediately.
-    queue.add(QueuedStateChange.ofLogEntry(0, null));
+    queue.add(new QueuedStateChange(0, null, /* isSnapshotRestore= */ false));
   }
 
   /**

@@ -277,7 +277,10 @@ public final class ControlSocket implements AutoCloseable {
       return;
     }
     try {
-      recreateListeningSocket();
+      ServerSocketChannel old = server;
+      server = ControlSocketFile.listen(role, path, mode, group);
+      old.close();
+      lastFailure = "";
       log.warn("The control socket {} was deleted. The daemon has re-created it.", path);
     } catch (IOException e) {
       if (!e.toString().equals(lastFailure)) {
@@ -289,13 +292,6 @@ public final class ControlSocket implements AutoCloseable {
             ErrorText.describe(e));
       }
     }
-  }
-
-  private void recreateListeningSocket() throws IOException {
-    ServerSocketChannel old = server;
-    server = ControlSocketFile.listen(role, path, mode, group);
-    old.close();
-    lastFailure = "";
   }
 
   private void closeStalledConnections() {

@@ -65,7 +65,8 @@ final class ControlSocketFile {
       applyPermissions(role, path, mode, group);
       return server;
     } catch (IOException e) {
-      closeAndDelete(server, path);
+      server.close();
+      Files.deleteIfExists(path);
       throw new IOException(
           "cannot create the control socket " + path + ": " + ErrorText.describe(e), e);
     }
@@ -99,11 +100,6 @@ final class ControlSocketFile {
     } catch (UserPrincipalNotFoundException e) {
       throw new IOException("the group " + name.get() + " does not exist on this host", e);
     }
-  }
-
-  private static void closeAndDelete(ServerSocketChannel server, Path path) throws IOException {
-    server.close();
-    Files.deleteIfExists(path);
   }
 
   /**

@@ -66,12 +66,9 @@ final class BackendSessionCounter {
   private record BackendKey(Scope scope, Fields serviceFields, Fields backendFields) {}
 
   /** The number of sessions of one backend, with one sample session that identifies the backend. */
-  private static final class BackendSessionCount {
-    private final SessionRecord sample;
-    private long sessions;
-
-    BackendSessionCount(SessionRecord sample) {
-      this.sample = sample;
+  private record BackendSessionCount(SessionRecord sample, long sessions) {
+    BackendSessionCount plus(BackendSessionCount other) {
+      return new BackendSessionCount(sample, sessions + other.sessions);
     }
   }
 
@@ -105,12 +102,10 @@ final class BackendSessionCounter {
           }
           continue;
         }
-        counts.computeIfAbsent(
-                    new BackendKey(
-                        scope, converter.poundServiceFieldsFromKey(record.key()), target),
-                    unused -> new BackendSessionCount(record))
-                .sessions +=
-            byTarget.getOrDefault(record, 1);
+        counts.merge(
+            new BackendKey(scope, converter.poundServiceFieldsFromKey(record.key()), target),
+            new BackendSessionCount(record, byTarget.getOrDefault(record, 1)),
+            BackendSessionCount::plus);
       }
     }
     return List.copyOf(counts.values());
@@ -124,13 +119,13 @@ final class BackendSessionCounter {
   private SessionCountsPerBackend buildRowsForBusiestBackends(RecordJsonConverter converter) {
     Map<BackendKey, Long> sessions = new HashMap<>();
     for (BackendSessionCount count : counted) {
-      SessionRecord sample = count.sample;
+      SessionRecord sample = count.sample();
       BackendKey backend =
           new BackendKey(
               sample.key().scope(),
               converter.poundServiceFields(sample.key()),
               converter.backendFields(sample));
-      sessions.merge(backend, count.sessions, Long::sum);
+      sessions.merge(backend, count.sessions(), Long::sum);
     }
     List<RecordCountPerBackend> rows =
         sessions.entrySet().stream()

@@ -26,6 +26,8 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClientDataRedactor;
 import io.ssyncd.node.warning.WarningGroups;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.time.Duration;
 import java.time.Instant;
@@ -78,8 +80,7 @@ public final class StatusPageData {
   private final SyncNode node;
   private final Supplier<ServiceSummaries> services;
   private final BackendSessionCounter backends;
-  private BackendSessionCounter.SessionCountsPerBackend counted =
-      new BackendSessionCounter.SessionCountsPerBackend(List.of(), 0);
+  private List<RecordCountPerBackend> counted = List.of();
   private long countAgainNanos = System.nanoTime();
 
   public StatusPageData(SyncNode node, Supplier<ServiceSummaries> services) {
@@ -220,29 +221,20 @@ public final class StatusPageData {
     all.put(TOTAL, 0L);
     TableView table = node.table();
     RecordJsonConverter json = RecordJsonConverter.forNode(node);
-    table
-        .counts()
-        .forEach(
-            (scope, records) -> {
-              String kind = scope.kind().word();
-              all.put(List.of(kind, scope.name()), (long) records);
-              all.merge(TOTAL, (long) records, Long::sum);
-              if (scope.kind().isProxy()) {
-                table
-                    .countsByTarget(scope)
-                    .forEach(
-                        (one, count) -> {
-                          JsonNode part =
-                              RecordJsonConverter.copyFieldsToJson(
-                                  json.poundServiceFields(one.key()),
-                                  JsonNodeFactory.instance.objectNode());
-                          all.merge(
-                              List.of(kind, scope.name(), serviceLabel(new RecordView(part))),
-                              (long) count,
-                              Long::sum);
-                        });
-              }
-            });
+    for (Map.Entry<Scope, Integer> each : table.counts().entrySet()) {
+      Scope scope = each.getKey();
+      long records = each.getValue();
+      String kind = scope.kind().word();
+      all.put(List.of(kind, scope.name()), records);
+      all.merge(TOTAL, records, Long::sum);
+      if (scope.kind().isProxy()) {
+        for (Map.Entry<SessionRecord, Integer> target : table.countsByTarget(scope).entrySet()) {
+          String service =
+              serviceLabel(new RecordView(json.poundServiceToJson(target.getKey().key())));
+          all.merge(List.of(kind, scope.name(), service), (long) target.getValue(), Long::sum);
+        }
+      }
+    }
     for (RecordCountPerBackend row : cachedSessionCountsPerBackend()) {
       RecordView location = row.location();
       all.merge(
@@ -260,11 +252,11 @@ public final class StatusPageData {
   private synchronized List<RecordCountPerBackend> cachedSessionCountsPerBackend() {
     long begin = System.nanoTime();
     if (begin - countAgainNanos >= 0) {
-      counted = backends.currentCounts();
+      counted = backends.currentCounts().rows();
       long end = System.nanoTime();
       countAgainNanos = end + RECOUNT_PACER.pauseNanos(end - begin);
     }
-    return counted.rows();
+    return counted;
   }
 
   private static String serviceLabel(RecordView location) {
