@@ -1,6 +1,5 @@
 package io.ssyncd.daemon.files;
 
-import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
@@ -12,6 +11,7 @@ import io.ssyncd.cli.response.FilesDismissResponse.MemberDismissResult;
 import io.ssyncd.cli.response.FilesHistoryResponse;
 import io.ssyncd.cli.response.FilesPublishResponse;
 import io.ssyncd.cli.response.FilesStatusResponse;
+import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ControlAccessRole;
 import io.ssyncd.daemon.control.api.ControlClientCredentials;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -42,8 +42,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -53,8 +51,6 @@ import org.slf4j.LoggerFactory;
 /** Handles the control commands for file sets. */
 final class FileSetHandlers {
   private static final Logger log = LoggerFactory.getLogger(FileSetHandlers.class);
-
-  
 
   private static final int MAX_DIFF_FILES = 1000;
 
@@ -235,27 +231,23 @@ final class FileSetHandlers {
         allVersions.stream()
             .filter(version -> version.state() != FileSetVersion.RolloutState.DROPPED)
             .toList();
-    Map<Long, Optional<TreeEntry>> entries = new HashMap<>();
-    entries.put(0L, Optional.empty());
+    Map<Long, TreeEntry> entries = new HashMap<>();
     for (FileSetVersion version : versions) {
       Manifest tree =
           awaitWhileSendingProgress(
               sets.manifest(fileSetName, Long.toString(version.number())),
               () -> "reading version " + version.number(),
               reply);
-      entries.put(
-          version.number(),
-          tree.entries().stream().filter(entry -> entry.path().equals(path)).findFirst());
+      tree.entries().stream()
+          .filter(entry -> entry.path().equals(path))
+          .findFirst()
+          .ifPresent(entry -> entries.put(version.number(), entry));
     }
+    // Compare the file with the same file in the preceding version. If the preceding version is no
+    // longer retained, treat the file as new.
     return versions.stream()
         .filter(
-            version -> {
-              Optional<TreeEntry> now = entries.getOrDefault(version.number(), Optional.empty());
-              // Compare the file with the same file in the preceding version. If the preceding
-              // version is no longer retained, treat the file as new.
-              Optional<TreeEntry> before = entries.getOrDefault(version.base(), Optional.empty());
-              return TreeDiff.entriesDiffer(before.orElse(null), now.orElse(null));
-            })
+            each -> TreeDiff.entriesDiffer(entries.get(each.base()), entries.get(each.number())))
         .toList();
   }
 
@@ -526,6 +518,4 @@ final class FileSetHandlers {
       throw ClusterResponseWaiter.rethrowOrWrap(e, "a file set command failed unexpectedly");
     }
   }
-
-
 }
