@@ -70,8 +70,13 @@ public final class MetricsServer implements AutoCloseable {
                 PrometheusProperties.get(),
                 registry,
                 HttpErrorHandlingPolicy.builder().errorReporter(this::logFailure).build()));
+    HttpHandler ready = new ReadyEndpoint(balancer, () -> status.get().quorum());
+    HttpHandler live = new LiveEndpoint(stalled);
+    Map<String, HttpHandler> exactPaths =
+        Map.of("/ready", ready, "/ready/", ready, "/live", live, "/live/", live);
     HttpHandler otherPaths =
-        new ReadyEndpoint(balancer, () -> status.get().quorum(), new LiveEndpoint(stalled, page));
+        exchange ->
+            exactPaths.getOrDefault(exchange.getRequestURI().getPath(), page).handle(exchange);
     this.server =
         new HttpListener(
             listen,

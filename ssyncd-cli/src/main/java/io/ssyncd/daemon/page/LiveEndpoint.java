@@ -16,23 +16,16 @@ public final class LiveEndpoint implements HttpHandler {
   private static final Duration MAX_STALL = Duration.ofSeconds(20);
 
   private final Supplier<Duration> stalled;
-  private final HttpHandler otherPaths;
 
   /**
    * @param stalled supplies the time for which an essential thread has been stuck; must not block
    */
-  public LiveEndpoint(Supplier<Duration> stalled, HttpHandler otherPaths) {
+  public LiveEndpoint(Supplier<Duration> stalled) {
     this.stalled = stalled;
-    this.otherPaths = otherPaths;
   }
 
   @Override
   public void handle(HttpExchange exchange) throws IOException {
-    String path = exchange.getRequestURI().getPath();
-    if (!path.equals("/live") && !path.equals("/live/")) {
-      otherPaths.handle(exchange);
-      return;
-    }
     try (exchange) {
       Duration stall = stalled.get();
       boolean live = stall.compareTo(MAX_STALL) <= 0;

@@ -27,21 +27,14 @@ public final class ReadyEndpoint implements HttpHandler {
 
   private final Balancer balancer;
   private final BooleanSupplier hasQuorum;
-  private final HttpHandler otherPaths;
 
-  public ReadyEndpoint(Balancer balancer, BooleanSupplier hasQuorum, HttpHandler otherPaths) {
+  public ReadyEndpoint(Balancer balancer, BooleanSupplier hasQuorum) {
     this.balancer = balancer;
     this.hasQuorum = hasQuorum;
-    this.otherPaths = otherPaths;
   }
 
   @Override
   public void handle(HttpExchange exchange) throws IOException {
-    String path = exchange.getRequestURI().getPath();
-    if (!path.equals("/ready") && !path.equals("/ready/")) {
-      otherPaths.handle(exchange);
-      return;
-    }
     try (exchange) {
       Headers request = exchange.getRequestHeaders();
       UpstreamDrain drain = balancer.drain();

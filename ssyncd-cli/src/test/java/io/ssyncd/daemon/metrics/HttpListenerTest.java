@@ -72,7 +72,7 @@ class HttpListenerTest {
               ? metrics
               : request.endsWith("/healthy")
                   ? new HealthyHandler()
-                  : new LiveEndpoint(() -> Duration.ZERO, page);
+                  : request.endsWith("/live") ? new LiveEndpoint(() -> Duration.ZERO) : page;
       HttpHandler late =
           exchange -> {
             received.release();
