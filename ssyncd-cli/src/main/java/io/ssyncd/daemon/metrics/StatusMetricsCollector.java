@@ -9,21 +9,25 @@ import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.NodeStatus.FeedStatus;
+import io.ssyncd.node.NodeStatus.MemberStatus;
 import io.ssyncd.node.NodeStatus.ProbeStatus;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.session.Scope;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Exports the node's status as metrics. Each scrape reads the status once, so the values are
@@ -53,9 +57,7 @@ final class StatusMetricsCollector implements MultiCollector {
         "Unix time at which this member entered the state that ssyncd_state reports.",
         now.stateSince().toEpochMilli() / 1e3);
     all.gauge(
-        "ssyncd_leader",
-        "1 if this member is the leader.",
-        oneIfEqualElseZero(now.role(), "leader"));
+        "ssyncd_leader", "1 if this member is the leader.", now.role().equals("leader") ? 1 : 0);
     all.gauge(
         "ssyncd_quorum",
         "1 if a quorum is reachable and log entries are being committed.",
@@ -87,12 +89,7 @@ final class StatusMetricsCollector implements MultiCollector {
     all.gauge(
         "ssyncd_sessions",
         "Records in the replicated state, by record kind and by farm, table or map.",
-        now.sessions().entrySet().stream()
-            .map(
-                e ->
-                    new Point(
-                        e.getValue(),
-                        Labels.of("kind", e.getKey().kind().word(), "scope", e.getKey().name()))));
+        now.sessions().entrySet().stream().map(e -> new Point(e.getValue(), labelsOf(e.getKey()))));
     all.gauge(
         "ssyncd_warnings",
         "Number of active warnings. ssyncdctl status lists them.",
@@ -139,12 +136,10 @@ final class StatusMetricsCollector implements MultiCollector {
       builder.gauge(
           "ssyncd_track",
           "Value that this member wrote to keepalived's track file.",
-          valueOrNaN(vipStatus.track()));
+          vipStatus.track());
     }
     builder.gauge(
-        "ssyncd_vip_here",
-        "1 if this host holds the VIP.",
-        oneIfEqualElseZero(vipStatus.vip(), "here"));
+        "ssyncd_vip_here", "1 if this host holds the VIP.", vipStatus.vip().equals("here") ? 1 : 0);
     builder.counter(
         "ssyncd_vip_moves",
         "Times that this host gained or lost the VIP.",
@@ -161,29 +156,19 @@ final class StatusMetricsCollector implements MultiCollector {
     builder.gauge(
         "ssyncd_member_reachable",
         "1 if the member is reachable.",
-        status.members().stream()
-            .map(m -> new Point(m.reachable() ? 1 : 0, Labels.of("member", m.name()))));
+        memberPoints(status, m -> m.reachable() ? 1 : 0, 1));
     builder.gauge(
         "ssyncd_member_lag_entries",
         "Raft log entries by which the member lags behind.",
-        status.members().stream()
-            .filter(m -> m.lagEntries() != null)
-            .map(m -> new Point(valueOrNaN(m.lagEntries()), Labels.of("member", m.name()))));
+        memberPoints(status, MemberStatus::lagEntries, 1));
     builder.gauge(
         "ssyncd_member_clock_offset_seconds",
         "Estimated offset of the member's clock from this host's clock; positive if it is ahead.",
-        status.members().stream()
-            .filter(m -> m.clockOffsetMs() != null)
-            .map(
-                m ->
-                    new Point(valueOrNaN(m.clockOffsetMs()) / 1e3, Labels.of("member", m.name()))));
+        memberPoints(status, MemberStatus::clockOffsetMs, 1e3));
     builder.gauge(
         "ssyncd_member_clock_error_seconds",
         "Maximum error of the estimated offset between the member's clock and this host's clock.",
-        status.members().stream()
-            .filter(m -> m.clockErrorMs() != null)
-            .map(
-                m -> new Point(valueOrNaN(m.clockErrorMs()) / 1e3, Labels.of("member", m.name()))));
+        memberPoints(status, MemberStatus::clockErrorMs, 1e3));
   }
 
   private static void addIngestMetrics(NodeStatus status, MetricsBuilder builder) {
@@ -221,12 +206,17 @@ final class StatusMetricsCollector implements MultiCollector {
         status.queues().stream().map(q -> new Point(q.overflows(), Labels.of("queue", q.name()))));
   }
 
-  private static double valueOrNaN(@org.jspecify.annotations.Nullable Number number) {
-    return number == null ? Double.NaN : number.doubleValue();
-  }
-
-  private static double oneIfEqualElseZero(String value, String wanted) {
-    return value.equals(wanted) ? 1 : 0;
+  /** Returns each member's value, divided by {@code divisor}. Unknown values are omitted. */
+  private static Stream<Point> memberPoints(
+      NodeStatus status, Function<MemberStatus, @Nullable Number> value, double divisor) {
+    Stream.Builder<Point> points = Stream.builder();
+    for (MemberStatus member : status.members()) {
+      Number known = value.apply(member);
+      if (known != null) {
+        points.add(new Point(known.doubleValue() / divisor, Labels.of("member", member.name())));
+      }
+    }
+    return points.build();
   }
 
   /** Exports each member's readiness for a failover, as last reported to this member. */
@@ -359,6 +349,8 @@ final class StatusMetricsCollector implements MultiCollector {
    * state, and the outcome of the latest write.
    */
   private static void addRecordWriteMetrics(NodeStatus status, MetricsBuilder builder) {
+    List<ScopeReport> lastReports =
+        status.feeds().stream().flatMap(feed -> feed.sink().lastReports().stream()).toList();
     builder.gauge(
         "ssyncd_sink_state",
         "Status of this member's writes of replicated records to the proxy or the kernel. The"
@@ -385,12 +377,12 @@ final class StatusMetricsCollector implements MultiCollector {
         "ssyncd_sink_last_write_records",
         "Records in the last write to the proxy or the kernel, by outcome and by farm, table or"
             + " map.",
-        status.feeds().stream().flatMap(StatusMetricsCollector::recordCountsByWriteResult));
+        lastReports.stream().flatMap(StatusMetricsCollector::recordCountsByWriteResult));
     builder.gauge(
         "ssyncd_sink_last_write_passed_over",
         "Records that the last write to the proxy or the kernel skipped, by reason. Skipping"
             + " expired records is harmless.",
-        status.feeds().stream().flatMap(StatusMetricsCollector::recordCountsBySkipReason));
+        lastReports.stream().flatMap(StatusMetricsCollector::recordCountsBySkipReason));
     builder.counter(
         "ssyncd_sink_writes",
         "Completed writes to the proxy or the kernel.",
@@ -406,34 +398,24 @@ final class StatusMetricsCollector implements MultiCollector {
         .map(at -> new Point(at.toEpochMilli() / 1e3, feed.feed()));
   }
 
-  private static Stream<Point> recordCountsByWriteResult(FeedStatus feed) {
-    return feed.sink().lastReports().stream()
-        .flatMap(
-            report ->
-                Stream.of(
-                    new Point(report.applied(), farmOrTableLabels(report).add("result", "applied")),
-                    new Point(
-                        report.unchanged(), farmOrTableLabels(report).add("result", "unchanged")),
-                    new Point(report.removed(), farmOrTableLabels(report).add("result", "removed")),
-                    new Point(report.refused(), farmOrTableLabels(report).add("result", "refused")),
-                    new Point(
-                        report.mismatched(), farmOrTableLabels(report).add("result", "mismatched")),
-                    new Point(report.extra(), farmOrTableLabels(report).add("result", "extra"))));
+  private static Stream<Point> recordCountsByWriteResult(ScopeReport report) {
+    Labels labels = labelsOf(report.scope());
+    return Stream.of(
+        new Point(report.applied(), labels.add("result", "applied")),
+        new Point(report.unchanged(), labels.add("result", "unchanged")),
+        new Point(report.removed(), labels.add("result", "removed")),
+        new Point(report.refused(), labels.add("result", "refused")),
+        new Point(report.mismatched(), labels.add("result", "mismatched")),
+        new Point(report.extra(), labels.add("result", "extra")));
   }
 
-  private static Stream<Point> recordCountsBySkipReason(FeedStatus feed) {
-    return feed.sink().lastReports().stream()
-        .flatMap(
-            report ->
-                report.reasons().entrySet().stream()
-                    .map(
-                        reason ->
-                            new Point(
-                                reason.getValue(),
-                                farmOrTableLabels(report).add("reason", reason.getKey().word()))));
+  private static Stream<Point> recordCountsBySkipReason(ScopeReport report) {
+    Labels labels = labelsOf(report.scope());
+    return report.reasons().entrySet().stream()
+        .map(each -> new Point(each.getValue(), labels.add("reason", each.getKey().word())));
   }
 
-  private static Labels farmOrTableLabels(ScopeReport report) {
-    return Labels.of("kind", report.scope().kind().word(), "scope", report.scope().name());
+  private static Labels labelsOf(Scope scope) {
+    return Labels.of("kind", scope.kind().word(), "scope", scope.name());
   }
 }
