@@ -197,17 +197,18 @@ public final class MapState {
     Observer deferred =
         (map, key, before, after) ->
             notifications.add(() -> observer.onChange(map, key, before, after));
-    isolation.applyAtomically(() -> transaction.writes().forEach(each -> write(each, deferred)));
+    isolation.applyAtomically(
+        () -> transaction.writes().forEach(each -> change(entryOf(each), toEntry(each), deferred)));
     notifications.forEach(Runnable::run);
     return result;
   }
 
-  private void write(KeyState write, Observer observer) {
-    StoredEntry before = entryOf(write);
-    StoredEntry after = toEntry(write);
+  /** Replaces a key's entry. A null entry is an absent one. */
+  private void change(
+      @Nullable StoredEntry before, @Nullable StoredEntry after, Observer observer) {
     if (after != null) {
       put(after);
-      observer.onChange(write.map(), write.key(), valueOf(before), after.value());
+      observer.onChange(after.map(), after.key(), valueOf(before), after.value());
     } else if (before != null) {
       remove(before, observer);
     }
@@ -226,14 +227,9 @@ public final class MapState {
       before = null;
     }
     MapCommand.Result result = evaluate(command, batch.limits());
-    if (result != MapCommand.Result.DONE || command.type() == MapCommand.Type.READ) {
-      return result;
-    }
-    if (command.type().storesValue()) {
-      put(toEntry(command, batch.nowMs()));
-      observer.onChange(command.map(), command.key(), valueOf(before), command.value());
-    } else {
-      remove(Objects.requireNonNull(before), observer);
+    if (result == MapCommand.Result.DONE && command.type() != MapCommand.Type.READ) {
+      StoredEntry after = command.type().storesValue() ? toEntry(command, batch.nowMs()) : null;
+      change(before, after, observer);
     }
     return result;
   }
