@@ -213,8 +213,9 @@ final class LeaseClient {
   /** Calls {@code onFinished} under this object's lock, with whether the command was applied. */
   private CompletableFuture<Void> submit(Command command, Consumer<Boolean> onFinished) {
     CompletableFuture<Void> finished = new CompletableFuture<>();
-    pipeline.submitWithoutLimit(
+    pipeline.submit(
         command,
+        /* limited= */ false,
         new RequestPipeline.Callback() {
           @Override
           public void onResult(MapCommand.Result result, @Nullable Bytes value) {

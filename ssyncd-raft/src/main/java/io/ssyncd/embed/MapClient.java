@@ -27,6 +27,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiFunction;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -102,11 +103,8 @@ final class MapClient implements StatusPart {
     return submit(command, (result, value) -> Optional.ofNullable(value));
   }
 
-  private interface ResultMapper<T> {
-    T map(MapCommand.Result result, @Nullable Bytes value);
-  }
-
-  private <T> CompletableFuture<T> submit(Command command, ResultMapper<T> mapper) {
+  private <T> CompletableFuture<T> submit(
+      Command command, BiFunction<MapCommand.Result, @Nullable Bytes, T> mapper) {
     String refusal = findRefusal(command);
     if (refusal != null) {
       return CompletableFuture.failedFuture(failure(command, /* sent= */ false, refusal));
@@ -114,13 +112,14 @@ final class MapClient implements StatusPart {
     CompletableFuture<T> future = new CompletableFuture<>();
     pipeline.submit(
         command,
+        /* limited= */ true,
         new RequestPipeline.Callback() {
           @Override
           public void onResult(MapCommand.Result result, @Nullable Bytes value) {
             complete = true;
             String full = countAndDescribeIfFull(command, result);
             if (full == null) {
-              future.complete(mapper.map(result, value));
+              future.complete(mapper.apply(result, value));
             } else {
               onFailure(/* sent= */ false, full);
             }
@@ -237,12 +236,10 @@ final class MapClient implements StatusPart {
 
   /** Returns the local replica, unless it has stopped following the cluster. */
   MapState requireState() {
-    pipeline
-        .closeReason()
-        .ifPresent(
-            reason -> {
-              throw new IllegalStateException("The map cannot be read, because " + reason + ".");
-            });
+    String closeReason = pipeline.closeReason().orElse(null);
+    if (closeReason != null) {
+      throw new IllegalStateException("The map cannot be read, because " + closeReason + ".");
+    }
     if (removed && raft.replicaState() == ReplicaState.REMOVED) {
       throw new IllegalStateException(
           "The map cannot be read, because this member is no longer part of the cluster: "

@@ -144,20 +144,13 @@ public final class RequestPipeline {
     this.completions = new CompletionQueue(runtime, threads);
   }
 
-  /** Queues a command. A refusal is reported on the calling thread. */
-  public void submit(Command command, Callback callback) {
-    submit(command, callback, /* limited= */ true);
-  }
-
   /**
-   * Queues a renewal, release or expiry, which neither counts towards the limits nor is refused by
-   * them. The caller bounds their number.
+   * Queues a command. A refusal is reported on the calling thread.
+   *
+   * @param limited false for a renewal, release or expiry, which neither counts towards the limits
+   *     nor is refused by them. The caller bounds their number.
    */
-  public void submitWithoutLimit(Command command, Callback callback) {
-    submit(command, callback, /* limited= */ false);
-  }
-
-  private void submit(Command command, Callback callback, boolean limited) {
+  public void submit(Command command, boolean limited, Callback callback) {
     String refusal = enqueue(command, callback, limited);
     if (refusal != null) {
       callback.onFailure(/* sent= */ false, refusal);
