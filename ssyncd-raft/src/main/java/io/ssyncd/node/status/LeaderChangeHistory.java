@@ -6,8 +6,6 @@ import io.ssyncd.node.internal.LeaderChange;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.time.Duration;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.Deque;
 import java.util.List;
 import java.util.function.Function;
@@ -22,7 +20,7 @@ final class LeaderChangeHistory {
 
   private final MemberRuntime runtime;
   private final Duration statusMaxAge;
-  private final Deque<LeaderChange> changes = new ArrayDeque<>();
+  private final Deque<LeaderChange> newestFirst = new ArrayDeque<>();
   private @Nullable String leader;
   private @Nullable String lastLeader;
   private long term;
@@ -77,7 +75,11 @@ final class LeaderChangeHistory {
       String currentLeader, long inTerm, long now, @Nullable NodeState state) {
     boolean first = lastLeader == null;
     long leaderless = leaderlessNanos == null ? 0 : (now - leaderlessNanos) / 1_000_000;
-    add(new LeaderChange(inTerm, lastLeader, currentLeader, runtime.now(), leaderless, null, null));
+    newestFirst.addFirst(
+        new LeaderChange(inTerm, lastLeader, currentLeader, runtime.now(), leaderless, null, null));
+    if (newestFirst.size() > MAX_CHANGES) {
+      newestFirst.removeLast();
+    }
     leader = currentLeader;
     lastLeader = currentLeader;
     term = inTerm;
@@ -98,10 +100,10 @@ final class LeaderChangeHistory {
       return;
     }
     long since = (nowNanos - atNanos) / 1_000_000;
-    LeaderChange change = changes.removeLast();
+    LeaderChange change = newestFirst.removeFirst();
     Long verified = change.verifiedMs() == null ? (Long) since : change.verifiedMs();
     boolean ingests = state == NodeState.INGESTING;
-    changes.addLast(
+    newestFirst.addFirst(
         new LeaderChange(
             change.term(),
             change.from(),
@@ -117,16 +119,7 @@ final class LeaderChangeHistory {
     return state == NodeState.VERIFIED || state == NodeState.INGESTING;
   }
 
-  private void add(LeaderChange change) {
-    if (changes.size() == MAX_CHANGES) {
-      changes.removeFirst();
-    }
-    changes.addLast(change);
-  }
-
   public synchronized List<LeaderChange> newestFirst() {
-    List<LeaderChange> all = new ArrayList<>(changes);
-    Collections.reverse(all);
-    return all;
+    return List.copyOf(newestFirst);
   }
 }

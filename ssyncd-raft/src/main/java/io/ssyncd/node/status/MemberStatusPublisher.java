@@ -17,7 +17,6 @@ import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.peer.ActiveActiveEndpoint;
 import io.ssyncd.node.replication.Replication;
-import io.ssyncd.session.Bytes;
 import java.util.Arrays;
 import java.util.HashSet;
 import java.util.Map;
@@ -25,6 +24,8 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Publishes this member's {@link MemberStatusMessage}, normally on the node thread. */
@@ -104,11 +105,11 @@ final class MemberStatusPublisher {
             cluster.holdsVip(),
             leadership.lastDecision().unreplicated(),
             startedMs,
-            configurationDigests(),
+            queryByFarm(local -> local.feed().kind().isProxy(), Endpoint::configurationDigest),
             commands.deletions().erasedFromDiskIndex(),
             cluster.digests().ownDigest(),
             cluster.gate().supportedFormats(),
-            backendStatesByFarm(),
+            queryByFarm(LocalFeed::isIngesting, Endpoint::maintenance),
             cluster.services().statusMessagesByServiceCode(),
             readiness,
             health.probeReport(),
@@ -195,27 +196,17 @@ final class MemberStatusPublisher {
     return available;
   }
 
-  private SortedMap<String, String> configurationDigests() {
-    SortedMap<String, String> configurations = new TreeMap<>();
+  /** Queries the endpoints of the selected farms, and omits those that have no result. */
+  private <T> SortedMap<String, T> queryByFarm(
+      Predicate<LocalFeed> selected, Function<Endpoint, Optional<T>> query) {
+    SortedMap<String, T> results = new TreeMap<>();
     for (LocalFeed local : replication.feeds().allFeeds()) {
-      if (local.feed().kind().isProxy()) {
+      if (selected.test(local)) {
         local
-            .queryEndpoint(Endpoint::configurationDigest, Optional.<String>empty())
-            .ifPresent(digest -> configurations.put(local.feed().name(), digest));
+            .queryEndpoint(query, Optional.<T>empty())
+            .ifPresent(result -> results.put(local.feed().name(), result));
       }
     }
-    return configurations;
-  }
-
-  private SortedMap<String, Bytes> backendStatesByFarm() {
-    SortedMap<String, Bytes> maintenance = new TreeMap<>();
-    for (LocalFeed local : replication.feeds().allFeeds()) {
-      if (local.isIngesting()) {
-        local
-            .queryEndpoint(Endpoint::maintenance, Optional.<Bytes>empty())
-            .ifPresent(backendState -> maintenance.put(local.feed().name(), backendState));
-      }
-    }
-    return maintenance;
+    return results;
   }
 }
