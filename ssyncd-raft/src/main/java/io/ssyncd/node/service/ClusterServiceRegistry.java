@@ -198,27 +198,18 @@ public final class ClusterServiceRegistry {
    */
   private static CompletableFuture<Void> notifyServiceOfPromotion(
       ClusterService service, LeaderTerm leaderTerm) {
-    CompletableFuture<Void> done = new CompletableFuture<>();
+    CompletableFuture<Void> promoted;
     try {
-      var unused =
-          service
-              .promoted(leaderTerm.firstEntryIndex(), leaderTerm)
-              .whenComplete(
-                  (ready, error) -> {
-                    if (error == null) {
-                      done.complete(null);
-                    } else {
-                      logStartFailure(service, error);
-                    }
-                  });
+      promoted = service.promoted(leaderTerm.firstEntryIndex(), leaderTerm).toCompletableFuture();
     } catch (RuntimeException e) {
-      logStartFailure(service, e);
+      promoted = CompletableFuture.failedFuture(e);
     }
-    return done;
-  }
-
-  private static void logStartFailure(ClusterService service, Throwable error) {
-    log.error("Cluster service {} failed to start on this new leader.", service.code(), error);
+    return promoted.exceptionallyCompose(
+        error -> {
+          log.error(
+              "Cluster service {} failed to start on this new leader.", service.code(), error);
+          return new CompletableFuture<>();
+        });
   }
 
   /** Returns one service's access to the Raft log and the other members. */
