@@ -464,15 +464,12 @@ public final class HealthPart implements Health {
    * to its own proxy or kernel.
    */
   private Readiness readinessOfSessionForwarding(long nowNanos) {
-    long records = 0;
-    for (LocalFeed local : feeds.allFeeds()) {
-      records += local.changeForwardingSwitch().countOverdueForwardedRecords(nowNanos);
-    }
-    if (records == 0) {
-      return Readiness.READY;
-    }
+    long records =
+        Lists.sum(
+            feeds.allFeeds(),
+            local -> local.changeForwardingSwitch().countOverdueForwardedRecords(nowNanos));
     // Without a leader, the backlog is only a consequence of a fault that has its own warning.
-    return cluster.members().find(context.raft().status().leader()).isEmpty()
+    return records == 0 || cluster.members().find(context.raft().status().leader()).isEmpty()
         ? Readiness.READY
         : Readiness.catchingUp(
             "sessions that were created on a standby are still being merged into the replicated"

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import com.google.common.net.InetAddresses;
 import io.ssyncd.log.file.OwnFiles;
+import io.ssyncd.log.io.Checksums;
 import io.ssyncd.log.io.ErrorText;
 import io.ssyncd.node.NodeConfig.Probe;
 import io.ssyncd.node.probe.ProbeResult.Outcome;
@@ -18,7 +19,6 @@ import java.net.ProtocolException;
 import java.net.Socket;
 import java.nio.channels.SocketChannel;
 import java.security.GeneralSecurityException;
-import java.security.MessageDigest;
 import java.security.cert.CertificateException;
 import java.security.cert.X509Certificate;
 import java.time.Duration;
@@ -180,8 +180,7 @@ final class ProbeClient {
       X509Certificate leaf = (X509Certificate) tls.getSession().getPeerCertificates()[0];
       certificate =
           new ProbeResult.Certificate(
-              HexFormat.of()
-                  .formatHex(MessageDigest.getInstance("SHA-256").digest(leaf.getEncoded())),
+              HexFormat.of().formatHex(Checksums.sha256().digest(leaf.getEncoded())),
               leaf.getNotBefore().toInstant(),
               leaf.getNotAfter().toInstant());
       return tls;

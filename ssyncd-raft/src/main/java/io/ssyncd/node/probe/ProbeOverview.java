@@ -8,6 +8,7 @@ import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.probe.ProbeResult.Certificate;
 import io.ssyncd.node.warning.ProbeWarning;
 import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.session.Bytes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -53,11 +54,8 @@ public final class ProbeOverview {
           runsProbes(member)
               ? "the member lacks this probe"
               : "the member has no probes, or is starting");
-      MemberStatusMessage message = member.statusMessage();
-      if (message != null && message.probes() != null) {
-        for (String gap : ProbeCodec.decodeGaps(message.probes())) {
-          gaps.computeIfAbsent(gap, key -> new TreeSet<>()).add(member.name());
-        }
+      for (String gap : fieldOf(member).map(ProbeCodec::decodeGaps).orElse(List.of())) {
+        gaps.computeIfAbsent(gap, key -> new TreeSet<>()).add(member.name());
       }
       for (ProbeReport report : reportsOf(member)) {
         reports
@@ -67,16 +65,16 @@ public final class ProbeOverview {
     }
   }
 
+  private static Optional<Bytes> fieldOf(MemberInfo member) {
+    return Optional.ofNullable(member.statusMessage()).map(MemberStatusMessage::probes);
+  }
+
   static boolean runsProbes(MemberInfo member) {
-    MemberStatusMessage message = member.statusMessage();
-    return message != null && message.probes() != null;
+    return fieldOf(member).isPresent();
   }
 
   static List<ProbeReport> reportsOf(MemberInfo member) {
-    MemberStatusMessage message = member.statusMessage();
-    return message == null || message.probes() == null
-        ? List.of()
-        : ProbeCodec.decodeReports(message.probes());
+    return fieldOf(member).map(ProbeCodec::decodeReports).orElse(List.of());
   }
 
   /** Returns the name of a probe in a member's readiness and in warnings. */

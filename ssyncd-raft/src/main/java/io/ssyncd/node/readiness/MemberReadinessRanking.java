@@ -137,14 +137,11 @@ public final class MemberReadinessRanking {
 
   private static boolean hasProblemThatOtherLacks(
       MemberReadiness member, MemberReadiness other, int minSeverity) {
-    for (Map.Entry<String, Readiness> each : member.subjects().entrySet()) {
-      String resource = each.getKey();
-      if (isProblem(resource, each.getValue(), minSeverity)
-          && !isProblem(resource, other.readinessFor(resource), minSeverity)) {
-        return true;
-      }
-    }
-    return false;
+    BiPredicate<String, Readiness> otherLacks =
+        (resource, its) ->
+            isProblem(resource, its, minSeverity)
+                && !isProblem(resource, other.readinessFor(resource), minSeverity);
+    return count(member, otherLacks) > 0;
   }
 
   private static boolean isProblem(String resource, Readiness readiness, int minSeverity) {
