@@ -180,16 +180,10 @@ public final class BatchBuilder {
    */
   public byte[] encode(String ingester, long epoch, long sequence) {
     byte[] name = EntryCodec.encodeMemberName(ingester);
-    return allocateEntryBufferWithHeader(EntryCodec.BATCH, EntryCodec.batchHeaderSize(name))
-        .put((byte) name.length)
-        .put(name)
-        .putLong(epoch)
-        .putLong(sequence)
-        .putShort((short) scopeCount)
-        .putShort((short) count)
-        .put(scopes.array(), 0, scopes.position())
-        .put(mutations.array(), 0, mutations.position())
-        .array();
+    ByteBuffer to =
+        allocateEntryBufferWithHeader(EntryCodec.BATCH, EntryCodec.batchHeaderSize(name));
+    EntryCodec.putName(to, name).putLong(epoch).putLong(sequence);
+    return putMutations(to).array();
   }
 
   /**
@@ -200,16 +194,9 @@ public final class BatchBuilder {
    * @param number the part's consecutive number, starting at 1
    */
   public byte[] encodePart(UUID request, int number) {
-    return allocateEntryBufferWithHeader(EntryCodec.RESTORE, EntryCodec.PART_HEADER)
-        .putLong(request.getMostSignificantBits())
-        .putLong(request.getLeastSignificantBits())
-        .put((byte) EntryCodec.RESTORE_PART)
-        .putInt(number)
-        .putShort((short) scopeCount)
-        .putShort((short) count)
-        .put(scopes.array(), 0, scopes.position())
-        .put(mutations.array(), 0, mutations.position())
-        .array();
+    ByteBuffer to = allocateEntryBufferWithHeader(EntryCodec.RESTORE, EntryCodec.PART_HEADER);
+    EntryCodec.putUuid(to, request).put((byte) EntryCodec.RESTORE_PART).putInt(number);
+    return putMutations(to).array();
   }
 
   /**
@@ -218,14 +205,16 @@ public final class BatchBuilder {
    * @param last whether this is the final entry of the purge
    */
   public byte[] encodePurge(boolean last) {
-    return allocateEntryBufferWithHeader(EntryCodec.PURGE, EntryCodec.PURGE_HEADER)
-        .put((byte) (last ? 1 : 0))
-        .putShort((short) scopeCount)
+    ByteBuffer to = allocateEntryBufferWithHeader(EntryCodec.PURGE, EntryCodec.PURGE_HEADER);
+    to.put((byte) (last ? 1 : 0));
+    return putMutations(to).putInt(0).array();
+  }
+
+  private ByteBuffer putMutations(ByteBuffer to) {
+    return to.putShort((short) scopeCount)
         .putShort((short) count)
         .put(scopes.array(), 0, scopes.position())
-        .put(mutations.array(), 0, mutations.position())
-        .putInt(0)
-        .array();
+        .put(mutations.array(), 0, mutations.position());
   }
 
   /**

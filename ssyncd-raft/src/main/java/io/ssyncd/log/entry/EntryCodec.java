@@ -390,11 +390,11 @@ public final class EntryCodec {
     return kind.hasOwnEncoding() ? Set.of() : Set.of(kind.code());
   }
 
-  private static ByteBuffer putUuid(ByteBuffer to, UUID uuid) {
+  static ByteBuffer putUuid(ByteBuffer to, UUID uuid) {
     return to.putLong(uuid.getMostSignificantBits()).putLong(uuid.getLeastSignificantBits());
   }
 
-  private static ByteBuffer putName(ByteBuffer to, byte[] name) {
+  static ByteBuffer putName(ByteBuffer to, byte[] name) {
     return to.put((byte) name.length).put(name);
   }
 

@@ -56,28 +56,18 @@ final class LogEntryDecoder {
       forms = readRequiredFormatExtensions();
     }
     int type = reader.readU8();
-    switch (type) {
-      case EntryCodec.OPEN:
-        return new Entry.Open(readMemberName(), reader.readUuid());
-      case EntryCodec.BATCH:
-        return readBatch();
-      case EntryCodec.COMMAND:
-        return new Entry.Command(reader.readUuid(), readOperation());
-      case EntryCodec.MARK:
-        return new Entry.Mark(reader.readUuid());
-      case EntryCodec.RESTORE:
-        return new Entry.Restore(reader.readUuid(), readRestoreStep());
-      case EntryCodec.PURGE:
-        return readPurge();
-      case EntryCodec.SERVICE:
-        return readPluginStateMachineEntry();
-      case EntryCodec.NEW_TIME_LINE:
-        return new Entry.NewTimeLine(reader.readI64());
-      case EntryCodec.FORGET:
-        return new Entry.Forget(reader.readI64());
-      default:
-        throw new UnsupportedEntryException("the log entry has the unknown type " + type);
-    }
+    return switch (type) {
+      case EntryCodec.OPEN -> new Entry.Open(readMemberName(), reader.readUuid());
+      case EntryCodec.BATCH -> readBatch();
+      case EntryCodec.COMMAND -> new Entry.Command(reader.readUuid(), readOperation());
+      case EntryCodec.MARK -> new Entry.Mark(reader.readUuid());
+      case EntryCodec.RESTORE -> new Entry.Restore(reader.readUuid(), readRestoreStep());
+      case EntryCodec.PURGE -> readPurge();
+      case EntryCodec.SERVICE -> readPluginStateMachineEntry();
+      case EntryCodec.NEW_TIME_LINE -> new Entry.NewTimeLine(reader.readI64());
+      case EntryCodec.FORGET -> new Entry.Forget(reader.readI64());
+      default -> throw new UnsupportedEntryException("the log entry has the unknown type " + type);
+    };
   }
 
   /**
@@ -126,7 +116,7 @@ final class LogEntryDecoder {
   }
 
   private String readMemberName() {
-    String name = interner.name(reader.readName());
+    String name = readName();
     if (name.isEmpty()) {
       throw new IllegalArgumentException(
           "the log entry must name the member whose session changes are replicated, but the name is"
@@ -165,41 +155,37 @@ final class LogEntryDecoder {
 
   private Entry.RestoreStep readRestoreStep() {
     int what = reader.readU8();
-    switch (what) {
-      case EntryCodec.RESTORE_BEGIN:
-        return new Entry.RestoreStep.Begin(reader.readI64());
-      case EntryCodec.RESTORE_PART:
-        int number = readPositiveInt("part number within the backup restore");
-        List<Mutation> records = readMutations();
-        if (!records.stream().allMatch(Mutation.Put.class::isInstance)) {
+    return switch (what) {
+      case EntryCodec.RESTORE_BEGIN -> new Entry.RestoreStep.Begin(reader.readI64());
+      case EntryCodec.RESTORE_PART -> readRestorePart();
+      case EntryCodec.RESTORE_END ->
+          new Entry.RestoreStep.End(
+              (int) reader.readU32(),
+              reader.readI64(),
+              reader.readI64(),
+              forms.stream()
+                  .filter(Kind::isCode)
+                  .map(Kind::ofCode)
+                  .filter(Kind::isOverride)
+                  .collect(Collectors.toSet()));
+      case EntryCodec.RESTORE_ABANDON -> new Entry.RestoreStep.Abandon();
+      default ->
           throw new IllegalArgumentException(
-              "a log entry that restores part of a backup may only insert records");
-        }
-        return new Entry.RestoreStep.Part(number, records);
-      case EntryCodec.RESTORE_END:
-        int parts = (int) reader.readU32();
-        return new Entry.RestoreStep.End(
-            parts,
-            reader.readI64(),
-            reader.readI64(),
-            forms.stream()
-                .filter(Kind::isCode)
-                .map(Kind::ofCode)
-                .filter(Kind::isOverride)
-                .collect(Collectors.toSet()));
-      case EntryCodec.RESTORE_ABANDON:
-        return new Entry.RestoreStep.Abandon();
-      default:
-        throw new IllegalArgumentException("the backup restore step code " + what + " is unknown");
-    }
+              "the backup restore step code " + what + " is unknown");
+    };
   }
 
-  private int readPositiveInt(String fieldDescription) {
+  private Entry.RestoreStep readRestorePart() {
     long number = reader.readU32();
     if (number < 1 || number > Integer.MAX_VALUE) {
-      throw new IllegalArgumentException(fieldDescription + " is " + number);
+      throw new IllegalArgumentException("part number within the backup restore is " + number);
     }
-    return (int) number;
+    List<Mutation> records = readMutations();
+    if (!records.stream().allMatch(Mutation.Put.class::isInstance)) {
+      throw new IllegalArgumentException(
+          "a log entry that restores part of a backup may only insert records");
+    }
+    return new Entry.RestoreStep.Part((int) number, records);
   }
 
   private List<Mutation> readMutations() {
@@ -207,7 +193,7 @@ final class LogEntryDecoder {
     Mutation[] mutations = new Mutation[readBoundedCount("mutations", EntryCodec.MAX_MUTATIONS)];
     for (int i = 0; i < scopes.length; i++) {
       Kind kind = readKind();
-      scopes[i] = new Scope(kind, interner.name(reader.readName()));
+      scopes[i] = new Scope(kind, readName());
     }
     for (int i = 0; i < mutations.length; i++) {
       mutations[i] = readMutation(scopes);
@@ -242,37 +228,30 @@ final class LogEntryDecoder {
               + " of them");
     }
     Scope scope = scopes[position];
-    switch (what) {
-      case EntryCodec.PUT:
-        return new Mutation.Put(RecordCodec.read(scope, reader, interner));
-      case EntryCodec.DELETE:
-        return new Mutation.Delete(RecordCodec.readKey(scope, reader));
-      case EntryCodec.EVICT:
+    return switch (what) {
+      case EntryCodec.PUT -> new Mutation.Put(RecordCodec.read(scope, reader, interner));
+      case EntryCodec.DELETE -> new Mutation.Delete(RecordCodec.readKey(scope, reader));
+      case EntryCodec.EVICT -> {
         if (!forms.contains(EntryCodec.EVICTIONS)) {
           throw new IllegalArgumentException(
               "evictions are not declared in the log entry's header");
         }
-        return new Mutation.Delete(RecordCodec.readKey(scope, reader), /* evicted= */ true);
-      case EntryCodec.CLEAR_SCOPE:
-        return new Mutation.ClearScope(scope);
-      default:
-        throw new IllegalArgumentException("the mutation code " + what + " is unknown");
-    }
+        yield new Mutation.Delete(RecordCodec.readKey(scope, reader), /* evicted= */ true);
+      }
+      case EntryCodec.CLEAR_SCOPE -> new Mutation.ClearScope(scope);
+      default -> throw new IllegalArgumentException("the mutation code " + what + " is unknown");
+    };
   }
 
   private Entry.Operation readOperation() {
     int what = reader.readU8();
     Kind kind = readKind();
-    switch (what) {
-      case EntryCodec.START_FEED:
-        return new Entry.Operation.StartFeed(new Feed(kind, readName()));
-      case EntryCodec.STOP_FEED:
-        return new Entry.Operation.StopFeed(new Feed(kind, readName()));
-      case EntryCodec.CLEAR:
-        return new Entry.Operation.Clear(kind, readOptionalScope(kind));
-      default:
-        throw new IllegalArgumentException("the operation code " + what + " is unknown");
-    }
+    return switch (what) {
+      case EntryCodec.START_FEED -> new Entry.Operation.StartFeed(new Feed(kind, readName()));
+      case EntryCodec.STOP_FEED -> new Entry.Operation.StopFeed(new Feed(kind, readName()));
+      case EntryCodec.CLEAR -> new Entry.Operation.Clear(kind, readOptionalScope(kind));
+      default -> throw new IllegalArgumentException("the operation code " + what + " is unknown");
+    };
   }
 
   private @Nullable Scope readOptionalScope(Kind kind) {

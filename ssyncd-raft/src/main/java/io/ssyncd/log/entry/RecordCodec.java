@@ -294,21 +294,21 @@ public final class RecordCodec {
   }
 
   private static OpaqueKey readOpaqueKey(Scope scope, FieldReader from) {
-    int length = from.readU8();
-    if (length == 0) {
-      throw new IllegalArgumentException("the record's key is empty");
-    }
-    return new OpaqueKey(scope, from.read(length, Bytes::of));
+    return new OpaqueKey(scope, readKeyBytes(from));
   }
 
   private static HttpKey readHttpKey(Scope scope, FieldReader from) {
     long listener = from.readU32();
     long service = from.readU32();
+    return new HttpKey(scope.name(), listener, service, readKeyBytes(from));
+  }
+
+  private static Bytes readKeyBytes(FieldReader from) {
     int length = from.readU8();
     if (length == 0) {
       throw new IllegalArgumentException("the record's key is empty");
     }
-    return new HttpKey(scope.name(), listener, service, from.read(length, Bytes::of));
+    return from.read(length, Bytes::of);
   }
 
   private static RecentKey readRecentKey(Scope scope, FieldReader from) {
