@@ -1,6 +1,9 @@
 package io.ssyncd.log.concurrent;
 
+import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /**
@@ -40,6 +43,12 @@ public final class Threads {
   /** Returns a factory for an executor whose daemon threads all have the same name. */
   public static ThreadFactory daemonFactory(String name) {
     return task -> newDaemon(name, task);
+  }
+
+  /** Returns a serial executor whose daemon thread ends after one idle second. */
+  public static ThreadPoolExecutor newOnDemandExecutor(String name) {
+    return new ThreadPoolExecutor(
+        0, 1, 1, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), daemonFactory(name));
   }
 
   /** Returns a factory of daemon threads named {@code prefix-1}, {@code prefix-2} and so on. */

@@ -1,7 +1,9 @@
 package io.ssyncd.log.space;
 
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
@@ -107,6 +109,13 @@ public record DiskReserve(Path logDirectory) {
               overwrite.run();
               return true;
             });
+  }
+
+  /** Writes the remaining bytes like {@link #write}. The buffer's index 0 goes to the offset. */
+  public void writeFully(FileChannel channel, ByteBuffer bytes, long offset) throws IOException {
+    while (bytes.hasRemaining()) {
+      write(() -> channel.write(bytes, offset + bytes.position()));
+    }
   }
 
   /**

@@ -72,17 +72,10 @@ public final class ChecksummedFile {
   public void write(byte[] content) {
     Path tempFile = file.resolveSibling(file.getFileName() + ".new");
 
-    try {
-      new DiskReserve(directory)
-          .write(
-              () -> {
-                AtomicFile.replace(
-                    file, tempFile, withChecksum(content), AtomicFile.FsyncMode.CONTENT);
-                return file;
-              });
-    } catch (IOException e) {
-      throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
-    }
+    writeWithReserve(
+        () ->
+            AtomicFile.replace(
+                file, tempFile, withChecksum(content), AtomicFile.FsyncMode.CONTENT));
     syncDirectory();
   }
 
@@ -97,9 +90,13 @@ public final class ChecksummedFile {
       write(content);
       return;
     }
+    writeWithReserve(
+        () -> Files.write(file, all, StandardOpenOption.WRITE, StandardOpenOption.DSYNC));
+  }
+
+  private void writeWithReserve(DiskReserve.Overwrite write) {
     try {
-      new DiskReserve(directory)
-          .write(() -> Files.write(file, all, StandardOpenOption.WRITE, StandardOpenOption.DSYNC));
+      new DiskReserve(directory).overwrite(write);
     } catch (IOException e) {
       throw new UncheckedIOException(file + " cannot be written: " + e.getMessage(), e);
     }

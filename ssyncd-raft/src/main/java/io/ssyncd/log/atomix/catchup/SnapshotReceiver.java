@@ -13,7 +13,6 @@ import io.ssyncd.log.concurrent.Threads;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -64,14 +63,7 @@ public final class SnapshotReceiver {
     this.context = context;
     this.store = CrashSafeSnapshotStore.of(context);
     this.space = space;
-    this.thread =
-        new ThreadPoolExecutor(
-            0,
-            1,
-            1,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            Threads.daemonFactory("ssyncd-receive-" + context.getName()));
+    this.thread = Threads.newOnDemandExecutor("ssyncd-receive-" + context.getName());
   }
 
   /** Takes a chunk from the current leader. The calls must be in the order of arrival. */

@@ -160,12 +160,6 @@ public final class AtomicValueFile implements AutoCloseable {
     return bytes.putInt(Checksums.crc32c(bytes.array(), bytes.position())).flip();
   }
 
-  private void writeFully(ByteBuffer bytes, long offset) throws IOException {
-    while (bytes.hasRemaining()) {
-      reserve.write(() -> channel.write(bytes, offset + bytes.position()));
-    }
-  }
-
   /** Returns the current value. The caller must not modify the array. */
   byte[] currentValue() {
     return record;
@@ -185,7 +179,7 @@ public final class AtomicValueFile implements AutoCloseable {
   void write(byte[] newValue, boolean sync) throws IOException {
     long number = sequence + 1;
     encoded.clear().put(encode(number, newValue)).flip();
-    writeFully(encoded, number % 2 == 0 ? SLOT_BYTES : 0);
+    reserve.writeFully(channel, encoded, number % 2 == 0 ? SLOT_BYTES : 0);
     if (sync) {
       channel.force(false);
     }

@@ -234,10 +234,7 @@ public final class SegmentStore implements Closeable {
   }
 
   private void write(ByteBuffer bytes, long offset) throws IOException {
-    FileChannel channel = newest().channel;
-    while (bytes.hasRemaining()) {
-      reserve.write(() -> channel.write(bytes, offset + bytes.position()));
-    }
+    reserve.writeFully(newest().channel, bytes, offset);
   }
 
   /**

@@ -188,7 +188,10 @@ public final class CrashSafeSnapshotStore extends SnapshotStore {
 
     @Override
     public void write(byte[] data, int offset, int length) throws IOException {
-      writeAt(ByteBuffer.wrap(data, offset, length).slice(), SnapshotFile.BODY_OFFSET + bodyBytes);
+      reserve.writeFully(
+          channel,
+          ByteBuffer.wrap(data, offset, length).slice(),
+          SnapshotFile.BODY_OFFSET + bodyBytes);
       checksum.update(data, offset, length);
       bodyBytes = Math.addExact(bodyBytes, length);
       if (bodyBytes % SYNC_BYTES < length) {
@@ -196,17 +199,12 @@ public final class CrashSafeSnapshotStore extends SnapshotStore {
       }
     }
 
-    private void writeAt(ByteBuffer data, int offset) throws IOException {
-      while (data.hasRemaining()) {
-        reserve.write(() -> channel.write(data, (long) offset + data.position()));
-      }
-    }
-
     /** Completes, syncs and verifies the file. */
     public void finish() throws IOException {
       int end = SnapshotFile.BODY_OFFSET + bodyBytes;
-      writeAt(ByteBuffer.allocate(Math.max(0, MIN_FILE_BYTES - end)), end);
-      writeAt(SnapshotFile.header(draftIndex, timestamp, bodyBytes, checksum()), 0);
+      reserve.writeFully(channel, ByteBuffer.allocate(Math.max(0, MIN_FILE_BYTES - end)), end);
+      reserve.writeFully(
+          channel, SnapshotFile.header(draftIndex, timestamp, bodyBytes, checksum()), 0);
       channel.force(true);
       try (SnapshotFile written = new SnapshotFile(tempFile, draftIndex)) {
         int unused = written.verify();

@@ -164,10 +164,19 @@ public final class RaftConfigurationFile {
    * Returns the serialised Raft configuration from the file's bytes, and throws if it is invalid.
    */
   private byte[] validateAndExtractConfiguration(byte[] fileBytes) throws LogRefusedException {
-    String problem = findProblem(fileBytes);
     byte[] content = extractPayloadIfHeaderIsValid(fileBytes);
-    if (problem != null || content == null) {
-      throw unreadableException(String.valueOf(problem));
+    if (content == null) {
+      throw unreadableException("the file is truncated or its header is damaged");
+    }
+    String problem;
+    try {
+      problem = findProblem(Serializer.using(RaftKryoRegistrations.STORAGE).decode(content));
+    } catch (RuntimeException e) {
+      // The serializer can throw any runtime exception for corrupt input.
+      problem = "the file cannot be decoded (" + e + ")";
+    }
+    if (problem != null) {
+      throw unreadableException(problem);
     }
     return content;
   }
@@ -182,20 +191,6 @@ public final class RaftConfigurationFile {
     return length <= 0 || length > in.remaining()
         ? null
         : Arrays.copyOfRange(bytes, HEADER_BYTES, HEADER_BYTES + length);
-  }
-
-  private static @Nullable String findProblem(byte[] bytes) {
-    byte[] encoded = extractPayloadIfHeaderIsValid(bytes);
-    if (encoded == null) {
-      return "the file is truncated or its header is damaged";
-    }
-    try {
-      Configuration stored = Serializer.using(RaftKryoRegistrations.STORAGE).decode(encoded);
-      return findProblem(stored);
-    } catch (RuntimeException e) {
-      // The serializer can throw any runtime exception for corrupt input.
-      return "the file cannot be decoded (" + e + ")";
-    }
   }
 
   private static @Nullable String findProblem(Configuration configuration) {

@@ -24,9 +24,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -140,14 +138,7 @@ public final class SnapshotTaker {
     this.firstIndexNeededByFollowers = firstIndexNeededByFollowers;
     this.appendNoOp = appendNoOp;
     this.halt = halt;
-    this.writer =
-        new ThreadPoolExecutor(
-            0,
-            1,
-            1,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            Threads.daemonFactory("ssyncd-snapshot-" + context.getName()));
+    this.writer = Threads.newOnDemandExecutor("ssyncd-snapshot-" + context.getName());
   }
 
   /**
