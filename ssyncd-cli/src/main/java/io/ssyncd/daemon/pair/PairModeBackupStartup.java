@@ -4,7 +4,6 @@ import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.daemon.control.api.ExitCode;
 import io.ssyncd.daemon.settings.Settings;
 import io.ssyncd.log.LogConfig.MemberAddress;
-import io.ssyncd.log.atomix.pair.Introduce;
 import io.ssyncd.log.atomix.pair.Introduced;
 import io.ssyncd.log.atomix.pair.Introduction;
 import io.ssyncd.node.internal.Identity;
@@ -124,10 +123,8 @@ final class PairModeBackupStartup {
 
   private Introduced sendJoinRequestToMaster(Optional<String> cluster, String name)
       throws IOException {
-    return Introduce.ask(
-        new Introduction(cluster, name, node.ownAddress()),
-        new InetSocketAddress(master.host(), master.port()),
-        node.key());
+    return new Introduction(cluster, name, node.ownAddress())
+        .sendTo(new InetSocketAddress(master.host(), master.port()), node.key());
   }
 
   /**

@@ -214,7 +214,7 @@ public final class Authority {
           store.store(out, password);
         }
       }
-      new Keytool(file, password).generateKeyPair(keytoolArguments);
+      Keytool.generateKeyPair(file, password, keytoolArguments);
       KeyStore store = KeyStore.getInstance(file.toFile(), password);
       return new CertificateAndKey(
           (X509Certificate) store.getCertificate(alias),

@@ -20,24 +20,16 @@ final class Keytool {
    */
   private static final String PASSWORD_ENV_VARIABLE = "SSYNCD_STORE_PASSWORD";
 
-  private final Path store;
-  private final String password;
-
-  /**
-   * @param store the PKCS#12 key store file that keytool modifies
-   */
-  Keytool(Path store, char[] password) {
-    this.store = store;
-    this.password = new String(password);
-  }
+  private Keytool() {}
 
   /**
    * Generates a key pair and its certificate in the key store.
    *
+   * @param store the PKCS#12 key store file that keytool modifies
    * @param arguments additional keytool arguments, such as the subject, signer and validity
    * @throws IOException if keytool is missing or fails; the message includes its output
    */
-  void generateKeyPair(String... arguments) throws IOException {
+  static void generateKeyPair(Path store, char[] password, String... arguments) throws IOException {
     Path program = Path.of(System.getProperty("java.home"), "bin", "keytool");
     if (!Files.isExecutable(program)) {
       throw new IOException(
@@ -54,16 +46,13 @@ final class Keytool {
     command.addAll(List.of("-keyalg", "EC", "-groupname", "secp256r1"));
     command.addAll(List.of("-sigalg", "SHA256withECDSA"));
     command.addAll(List.of(arguments));
-    run(command);
-  }
 
-  private void run(List<String> command) throws IOException {
     Path outputFile = Files.createTempFile(store.getParent(), "keytool", ".out");
     try (ChildProcess child =
         new ProcessLauncher(command)
             .mergeErrorsIntoOutput()
             .redirectOutputTo(outputFile)
-            .withEnvironmentVariable(PASSWORD_ENV_VARIABLE, password)
+            .withEnvironmentVariable(PASSWORD_ENV_VARIABLE, new String(password))
             .editEnvironment(environment -> environment.remove("JDK_JAVA_OPTIONS"))
             .start()) {
       child.process().getOutputStream().close();

@@ -12,7 +12,6 @@ import io.ssyncd.log.LoopbackNetwork;
 import io.ssyncd.log.RecordingListener;
 import io.ssyncd.log.RecordingMachine;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.atomix.pair.Introduce;
 import io.ssyncd.log.atomix.pair.Introduced;
 import io.ssyncd.log.atomix.pair.Introduction;
 import io.ssyncd.log.atomix.roster.IdentityStore;
@@ -87,10 +86,8 @@ class SingleMemberClusterTest {
   }
 
   private Introduced requestJoin(int host, String name, int to, String cluster) throws IOException {
-    return Introduce.ask(
-        new Introduction(Optional.ofNullable(cluster), name, address(host)),
-        new InetSocketAddress(network.address(to), LoopbackNetwork.PORT),
-        Optional.empty());
+    return new Introduction(Optional.ofNullable(cluster), name, address(host))
+        .sendTo(new InetSocketAddress(network.address(to), LoopbackNetwork.PORT), Optional.empty());
   }
 
   private Introduced join(int host, String name, int to) {

@@ -16,7 +16,7 @@ final class CallerAddress {
     ByteBuf out = allocator.buffer().writeShort(0);
     HandshakeRequest.writeText(out, address.host());
     out.writeShort(address.port());
-    return out.setShort(0, out.writerIndex() - 2);
+    return HandshakeRequest.fillInLength(out);
   }
 
   /**

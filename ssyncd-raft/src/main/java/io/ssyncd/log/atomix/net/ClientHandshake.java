@@ -42,7 +42,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
     void onRejectedByPeer(HandshakeResponse response);
 
     /** Called when the connection closes before the handshake has succeeded. */
-    void onConnectionLost(Channel channel, String reason);
+    void onConnectionLost(String reason);
   }
 
   private final HandshakeRequest handshakeRequest;
@@ -220,7 +220,7 @@ final class ClientHandshake extends SimpleChannelInboundHandler<ByteBuf> {
 
   @Override
   public void channelInactive(ChannelHandlerContext context) {
-    end.onConnectionLost(context.channel(), closeReason);
+    end.onConnectionLost(closeReason);
   }
 
   @Override

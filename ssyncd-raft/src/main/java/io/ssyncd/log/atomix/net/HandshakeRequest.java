@@ -44,11 +44,26 @@ record HandshakeRequest(String cluster, String from, String to) {
   }
 
   ByteBuf encode(ByteBufAllocator allocator) {
-    ByteBuf out = allocator.buffer(MAX_BYTES + 2);
-    out.writeShort(0).writeInt(MAGIC).writeByte(VERSION);
+    return fillInLength(writeNames(newMessage(allocator, VERSION)));
+  }
+
+  ByteBuf writeNames(ByteBuf out) {
     writeText(out, cluster);
     writeText(out, from);
     writeText(out, to);
+    return out;
+  }
+
+  static HandshakeRequest readNames(ByteBuf in) {
+    return new HandshakeRequest(readText(in), readText(in), readText(in));
+  }
+
+  /** Starts a handshake message, which the caller must end with {@link #fillInLength}. */
+  static ByteBuf newMessage(ByteBufAllocator allocator, byte version) {
+    return allocator.buffer(MAX_BYTES + 2).writeShort(0).writeInt(MAGIC).writeByte(version);
+  }
+
+  static ByteBuf fillInLength(ByteBuf out) {
     return out.setShort(0, out.writerIndex() - 2);
   }
 
@@ -59,7 +74,7 @@ record HandshakeRequest(String cluster, String from, String to) {
    */
   static HandshakeRequest decode(ByteBuf in) {
     readPreamble(in);
-    HandshakeRequest hello = new HandshakeRequest(readText(in), readText(in), readText(in));
+    HandshakeRequest hello = readNames(in);
     if (in.isReadable()) {
       throw new IllegalArgumentException(
           "the handshake has " + in.readableBytes() + " unexpected trailing bytes");

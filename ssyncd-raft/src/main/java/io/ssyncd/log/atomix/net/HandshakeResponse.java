@@ -63,16 +63,12 @@ record HandshakeResponse(int code, String text, int level) {
   }
 
   ByteBuf encode(ByteBufAllocator allocator) {
-    ByteBuf out = allocator.buffer(HandshakeRequest.MAX_BYTES + 2);
-    out.writeShort(0)
-        .writeInt(HandshakeRequest.MAGIC)
-        .writeByte(HandshakeRequest.VERSION)
-        .writeByte(code);
+    ByteBuf out = HandshakeRequest.newMessage(allocator, HandshakeRequest.VERSION).writeByte(code);
     HandshakeRequest.writeText(out, text);
     if (level > 0) {
       out.writeByte(level);
     }
-    return out.setShort(0, out.writerIndex() - 2);
+    return HandshakeRequest.fillInLength(out);
   }
 
   static HandshakeResponse decode(ByteBuf in) {

@@ -60,22 +60,10 @@ final class KeyExchange {
     return nonce;
   }
 
-  private static ByteBuf newBufferWithMessageHeader(ByteBufAllocator allocator, byte messageType) {
-    ByteBuf out = allocator.buffer(HandshakeRequest.MAX_BYTES + 2);
-    return out.writeShort(0)
-        .writeInt(HandshakeRequest.MAGIC)
-        .writeByte(VERSION)
-        .writeByte(messageType);
-  }
-
-  private static ByteBuf fillInLengthPrefix(ByteBuf out) {
-    return out.setShort(0, out.writerIndex() - 2);
-  }
-
   private static ByteBuf encodeMessage(
       ByteBufAllocator allocator, byte messageType, byte[] content) {
-    return fillInLengthPrefix(
-        newBufferWithMessageHeader(allocator, messageType).writeBytes(content));
+    ByteBuf out = HandshakeRequest.newMessage(allocator, VERSION).writeByte(messageType);
+    return HandshakeRequest.fillInLength(out.writeBytes(content));
   }
 
   private static void requireMessageType(ByteBuf in, byte expectedType) {
@@ -132,11 +120,8 @@ final class KeyExchange {
     }
 
     ByteBuf encodeHello(ByteBufAllocator allocator) {
-      ByteBuf out = newBufferWithMessageHeader(allocator, HELLO);
-      HandshakeRequest.writeText(out, hello.cluster());
-      HandshakeRequest.writeText(out, hello.from());
-      HandshakeRequest.writeText(out, hello.to());
-      return fillInLengthPrefix(out.writeBytes(ownNonce));
+      ByteBuf out = HandshakeRequest.newMessage(allocator, VERSION).writeByte(HELLO);
+      return HandshakeRequest.fillInLength(hello.writeNames(out).writeBytes(ownNonce));
     }
 
     /**
@@ -186,11 +171,7 @@ final class KeyExchange {
     ServerSide(SharedKey key, ByteBuf in) {
       this.key = key;
       requireMessageType(in, HELLO);
-      this.hello =
-          new HandshakeRequest(
-              HandshakeRequest.readText(in),
-              HandshakeRequest.readText(in),
-              HandshakeRequest.readText(in));
+      this.hello = HandshakeRequest.readNames(in);
       this.peerNonce = readRemainingBytesExactly(in, NONCE_BYTES);
     }
 

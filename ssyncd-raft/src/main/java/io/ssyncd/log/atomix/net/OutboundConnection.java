@@ -656,7 +656,7 @@ final class OutboundConnection {
     }
 
     @Override
-    public void onConnectionLost(Channel closedChannel, String reason) {
+    public void onConnectionLost(String reason) {
       failRoute(reason);
     }
   }

@@ -1,5 +1,6 @@
 /**
- * The messages with which the members of pair mode find each other. Start with {@link Introduce}.
+ * The messages with which the members of pair mode find each other. Start with {@link
+ * Introduction}.
  */
 @NullMarked
 package io.ssyncd.log.atomix.pair;
