@@ -62,13 +62,7 @@ final class ElectionGuards {
     protocol.setElectionEligibility(eligibility);
     rollbacks =
         new RollbackDetector(
-            config,
-            context,
-            dependencies.transport(),
-            requestTimeout,
-            membership,
-            eligibility,
-            lostLog);
+            config, context, dependencies.transport(), requestTimeout, membership, lostLog);
     protocol.setRollbackCheck(rollbacks::exchangeWith);
     protocol.pausePreVotesWhile(context::isAwaitingSlowVotes);
     extraHeartbeats =

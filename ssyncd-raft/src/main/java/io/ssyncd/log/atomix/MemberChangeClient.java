@@ -9,7 +9,6 @@ import io.ssyncd.log.io.FieldWriter;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,103 +55,98 @@ final class MemberChangeClient {
    * with {@link IllegalArgumentException} if the change is invalid.
    */
   CompletableFuture<Void> requestChange(MemberListChange change, boolean force) {
-    CompletableFuture<Void> done = new CompletableFuture<>();
-    PendingChange pending =
-        new PendingChange(
-            change,
-            force,
-            System.nanoTime() + REQUEST_TIMEOUT.toNanos(),
-            new AtomicBoolean(),
-            done);
-    sendToLeader(pending, "no leader is known");
-    return done;
-  }
-
-  private record PendingChange(
-      MemberListChange change,
-      boolean force,
-      long deadlineNanos,
-      AtomicBoolean outcomeUnknown,
-      CompletableFuture<Void> done) {}
-
-  private void sendToLeader(PendingChange pending, String lastError) {
-    if (pending.outcomeUnknown().get()
-        && pending.change() instanceof MemberListChange.RemoveMember remove
-        && remove.name().equals(member.config.member())
-        && member.cluster.describeWhyNotInCluster() != null) {
-      // This member asked to be removed and got no response, but is no longer part of the cluster.
-      // Report success: the leader disconnected this member before the response arrived.
-      pending.done().complete(null);
-      return;
-    }
-    if (System.nanoTime() - pending.deadlineNanos() >= 0 || member.isStopped()) {
-      pending.done().completeExceptionally(new LogUnavailableException(lastError));
-      return;
-    }
-    String leader = member.raftServer.roleLeaderAndTerm().leader();
-    CompletableFuture<MemberChangeResult> response;
-    if (leader == null) {
-      response =
-          CompletableFuture.completedFuture(
-              MemberChangeResult.notLeader("the membership cannot be changed without a quorum"));
-    } else if (pending.change() instanceof MemberListChange.RemoveMember remove
-        && remove.name().equals(leader)) {
-      response = transferLeadershipBeforeRemoving(leader);
-    } else if (leader.equals(member.config.member())) {
-      response = validateAndPropose(pending.change(), pending.force());
-    } else {
-      byte[] request = encode(pending.change(), pending.force());
-      response =
-          member
-              .transport
-              .sendRequest(leader, SUBJECT, request, REQUEST_TIMEOUT)
-              .thenApply(MemberChangeResult::decode);
-    }
-    var unused = response.whenComplete((result, error) -> onResponse(pending, result, error));
+    PendingChange pending = new PendingChange(change, force);
+    pending.sendToLeader("no leader is known");
+    return pending.done;
   }
 
   static byte[] encode(MemberListChange change, boolean force) {
     return new FieldWriter().writeBoolean(force).writeBytes(change.encode()).toByteArray();
   }
 
-  private void onResponse(
-      PendingChange pending, @Nullable MemberChangeResult result, @Nullable Throwable error) {
-    if (result == null) {
-      pending.outcomeUnknown().set(true);
-      scheduleRetry(
-          pending,
-          "the leader did not respond: " + FailureCause.messageOf(FailureCause.unwrap(error)));
-      return;
-    }
-    if (result.code() == MemberChangeResult.ResultCode.REFUSED
-        && pending.outcomeUnknown().get()
-        && pending.change() instanceof MemberListChange.RemoveMember remove
-        && !member.isMember(remove.name())) {
-      // Report success. An earlier attempt removed the member, but its response was lost, so the
-      // leader rejected this retry.
-      pending.done().complete(null);
-      return;
-    }
-    switch (result.code()) {
-      case DONE -> pending.done().complete(null);
-      case REFUSED ->
-          pending
-              .done()
-              .completeExceptionally(new IllegalArgumentException(result.failureReason()));
-      case UNAVAILABLE ->
-          pending.done().completeExceptionally(new LogUnavailableException(result.failureReason()));
-      case ELSEWHERE -> scheduleRetry(pending, result.failureReason());
-    }
-  }
+  private final class PendingChange {
+    final CompletableFuture<Void> done = new CompletableFuture<>();
+    private final long deadlineNanos = System.nanoTime() + REQUEST_TIMEOUT.toNanos();
+    private final MemberListChange change;
+    private final boolean force;
+    private volatile boolean outcomeUnknown;
 
-  private void scheduleRetry(PendingChange pending, String lastError) {
-    if (member.probeThread.isShutdown()) {
-      pending.done().completeExceptionally(new LogUnavailableException(lastError));
-      return;
+    PendingChange(MemberListChange change, boolean force) {
+      this.change = change;
+      this.force = force;
     }
-    var unused =
-        member.probeThread.schedule(
-            () -> sendToLeader(pending, lastError), RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+
+    void sendToLeader(String lastError) {
+      if (outcomeUnknown
+          && change instanceof MemberListChange.RemoveMember remove
+          && remove.name().equals(member.config.member())
+          && member.cluster.describeWhyNotInCluster() != null) {
+        // This member asked to be removed and got no response, but is no longer part of the
+        // cluster. Report success: the leader disconnected this member before the response arrived.
+        done.complete(null);
+        return;
+      }
+      if (System.nanoTime() - deadlineNanos >= 0 || member.isStopped()) {
+        done.completeExceptionally(new LogUnavailableException(lastError));
+        return;
+      }
+      String leader = member.raftServer.roleLeaderAndTerm().leader();
+      CompletableFuture<MemberChangeResult> response;
+      if (leader == null) {
+        response =
+            CompletableFuture.completedFuture(
+                MemberChangeResult.notLeader("the membership cannot be changed without a quorum"));
+      } else if (change instanceof MemberListChange.RemoveMember remove
+          && remove.name().equals(leader)) {
+        response = transferLeadershipBeforeRemoving(leader);
+      } else if (leader.equals(member.config.member())) {
+        response = validateAndPropose(change, force);
+      } else {
+        byte[] request = encode(change, force);
+        response =
+            member
+                .transport
+                .sendRequest(leader, SUBJECT, request, REQUEST_TIMEOUT)
+                .thenApply(MemberChangeResult::decode);
+      }
+      var unused = response.whenComplete(this::onResponse);
+    }
+
+    private void onResponse(@Nullable MemberChangeResult result, @Nullable Throwable error) {
+      if (result == null) {
+        outcomeUnknown = true;
+        scheduleRetry(
+            "the leader did not respond: " + FailureCause.messageOf(FailureCause.unwrap(error)));
+        return;
+      }
+      if (result.code() == MemberChangeResult.ResultCode.REFUSED
+          && outcomeUnknown
+          && change instanceof MemberListChange.RemoveMember remove
+          && !member.isMember(remove.name())) {
+        // Report success. An earlier attempt removed the member, but its response was lost, so the
+        // leader rejected this retry.
+        done.complete(null);
+        return;
+      }
+      switch (result.code()) {
+        case DONE -> done.complete(null);
+        case REFUSED ->
+            done.completeExceptionally(new IllegalArgumentException(result.failureReason()));
+        case UNAVAILABLE ->
+            done.completeExceptionally(new LogUnavailableException(result.failureReason()));
+        case ELSEWHERE -> scheduleRetry(result.failureReason());
+      }
+    }
+
+    private void scheduleRetry(String lastError) {
+      if (member.probeThread.isShutdown()) {
+        done.completeExceptionally(new LogUnavailableException(lastError));
+        return;
+      }
+      var unused =
+          member.probeThread.schedule(
+              () -> sendToLeader(lastError), RETRY_DELAY.toMillis(), TimeUnit.MILLISECONDS);
+    }
   }
 
   private CompletableFuture<MemberChangeResult> transferLeadershipBeforeRemoving(String leader) {

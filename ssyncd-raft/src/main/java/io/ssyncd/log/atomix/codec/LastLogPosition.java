@@ -1,5 +1,8 @@
 package io.ssyncd.log.atomix.codec;
 
+import io.atomix.protocols.raft.impl.RaftContext;
+import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
+import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.io.FieldReader;
 import io.ssyncd.log.io.FieldWriter;
 
@@ -10,6 +13,12 @@ import io.ssyncd.log.io.FieldWriter;
  */
 public record LastLogPosition(long term, long index) implements Comparable<LastLogPosition> {
   public static final LastLogPosition EMPTY = new LastLogPosition(0, 0);
+
+  /** Returns the end of a server's log. Must be called on the Raft thread. */
+  public static LastLogPosition of(RaftContext server) {
+    Indexed<RaftLogEntry> last = server.getLogWriter().getLastEntry();
+    return last == null ? EMPTY : new LastLogPosition(last.entry().term(), last.index());
+  }
 
   /**
    * Compares by term and then by index, as in the election restriction (Raft paper, section 5.4.1).

@@ -14,7 +14,6 @@ import java.lang.reflect.Method;
  */
 public final class AtomixLeaderInternals {
   private final RaftContext context;
-  private final Field roleField;
   private final Field appenderField;
   private final Method commitMethod;
   private final Method completeMethod;
@@ -24,7 +23,6 @@ public final class AtomixLeaderInternals {
   public AtomixLeaderInternals(RaftContext context) {
     this.context = context;
     try {
-      roleField = RaftContext.class.getDeclaredField("role");
       appenderField = LeaderRole.class.getDeclaredField("appender");
       commitMethod = appenderField.getType().getDeclaredMethod("commitEntries");
       completeMethod =
@@ -35,7 +33,6 @@ public final class AtomixLeaderInternals {
     } catch (ReflectiveOperationException e) {
       throw new IllegalStateException("unsupported Atomix version; ssyncd requires 3.1.12", e);
     }
-    roleField.setAccessible(true);
     appenderField.setAccessible(true);
     commitMethod.setAccessible(true);
     completeMethod.setAccessible(true);
@@ -45,7 +42,7 @@ public final class AtomixLeaderInternals {
 
   /** Commits the entries that a majority has stored. */
   void commitReplicatedEntries() {
-    invoke(() -> commitMethod.invoke(appenderField.get(roleField.get(context))));
+    invoke(() -> commitMethod.invoke(appenderField.get(context.getRaftRole())));
   }
 
   /** Sets the commit index, and resumes the requests that wait for it. */
@@ -53,18 +50,18 @@ public final class AtomixLeaderInternals {
     long previous = context.setCommitIndex(index);
     if (context.getRole() == RaftServer.Role.LEADER) {
       invoke(
-          () -> completeMethod.invoke(appenderField.get(roleField.get(context)), previous, index));
+          () -> completeMethod.invoke(appenderField.get(context.getRaftRole()), previous, index));
     }
   }
 
   /** Sends a member the entries that it lacks, or a heartbeat if it lacks none. */
   void sendAppend(RaftMemberContext member) {
-    invoke(() -> appendMethod.invoke(appenderField.get(roleField.get(context)), member));
+    invoke(() -> appendMethod.invoke(appenderField.get(context.getRaftRole()), member));
   }
 
   /** Stops Atomix's own heartbeats for the rest of this term. */
   void cancelHeartbeatTimer() {
-    invoke(() -> cancelTimerMethod.invoke(roleField.get(context)));
+    invoke(() -> cancelTimerMethod.invoke(context.getRaftRole()));
   }
 
   private interface ReflectiveCall {

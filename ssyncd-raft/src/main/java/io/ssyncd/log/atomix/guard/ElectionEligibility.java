@@ -8,12 +8,12 @@ import io.atomix.protocols.raft.protocol.ConfigureRequest;
 import io.atomix.protocols.raft.protocol.ConfigureResponse;
 import io.atomix.protocols.raft.protocol.PollResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
-import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.storage.journal.Indexed;
+import io.atomix.protocols.raft.storage.log.entry.ConfigurationEntry;
 import io.ssyncd.log.atomix.base.LastContactTracker;
 import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.roster.VotingRestrictionAfterLogLoss;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
+import io.ssyncd.log.collect.Lists;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
@@ -65,20 +65,13 @@ public final class ElectionEligibility {
     return configurations.hasConfiguration();
   }
 
-  public LastLogPosition lastLogEntry() {
-    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
-    return last == null
-        ? LastLogPosition.EMPTY
-        : new LastLogPosition(last.entry().term(), last.index());
-  }
-
   /**
    * Returns whether this member may become a candidate. Its log must not end before the last index
    * that its snapshot covers. A member that lost its data directory must also have caught up again.
    * Must be called on the Raft thread.
    */
   public boolean mayStandForElection() {
-    LastLogPosition ownLastEntry = lastLogEntry();
+    LastLogPosition ownLastEntry = LastLogPosition.of(context);
     return ownLastEntry.index() >= snapshotIndex() && lostLog.mayStandForElection(ownLastEntry);
   }
 
@@ -94,7 +87,7 @@ public final class ElectionEligibility {
     return callOnRaftThread(
         () ->
             candidateLastEntry.index() >= snapshotIndex()
-                && lostLog.mayVoteFor(lastLogEntry(), candidateLastEntry));
+                && lostLog.mayVoteFor(LastLogPosition.of(context), candidateLastEntry));
   }
 
   /**
@@ -120,7 +113,7 @@ public final class ElectionEligibility {
       AppendRequest request, AppendResponse response) {
     if (response.status() != RaftResponse.Status.OK
         || !response.succeeded()
-        || !RaftConfigurationTracker.containsConfiguration(request.entries())) {
+        || !Lists.any(request.entries(), ConfigurationEntry.class::isInstance)) {
       return CompletableFuture.completedFuture(response);
     }
     return callOnRaftThread(

@@ -98,7 +98,7 @@ final class OutdatedVoter {
 
   private boolean isUpToDate(long lastTerm, long lastIndex) {
     LastLogPosition candidate = new LastLogPosition(lastTerm, lastIndex);
-    LastLogPosition own = eligibility.lastLogEntry();
+    LastLogPosition own = LastLogPosition.of(context);
     Configuration added = context.getCluster().getConfiguration();
     // A learner may have replaced a voter of the same name, whose entries it lacks. It must not
     // vote for a candidate that still means that voter.

@@ -5,8 +5,7 @@ import io.atomix.protocols.raft.impl.RaftContext;
 import io.atomix.protocols.raft.protocol.PollRequest;
 import io.atomix.protocols.raft.protocol.PollResponse;
 import io.atomix.protocols.raft.protocol.RaftResponse;
-import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.storage.journal.Indexed;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -35,13 +34,13 @@ final class PreVote {
   }
 
   void start() {
-    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
+    LastLogPosition last = LastLogPosition.of(context);
     PollRequest request =
         PollRequest.builder()
             .withTerm(term)
             .withCandidate(context.getCluster().getMember().memberId())
-            .withLastLogIndex(last == null ? 0 : last.index())
-            .withLastLogTerm(last == null ? 0 : last.entry().term())
+            .withLastLogIndex(last.index())
+            .withLastLogTerm(last.term())
             .build();
     for (RaftMemberContext voter : context.getCluster().getActiveMemberStates()) {
       var unused =

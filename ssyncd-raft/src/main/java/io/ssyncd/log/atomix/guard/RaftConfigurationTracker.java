@@ -20,7 +20,6 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
-import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -117,15 +116,6 @@ public final class RaftConfigurationTracker {
             new Configuration(index, change.term(), change.timestamp(), change.members()));
       }
     }
-  }
-
-  static boolean containsConfiguration(List<RaftLogEntry> entries) {
-    for (RaftLogEntry entry : entries) {
-      if (entry instanceof ConfigurationEntry) {
-        return true;
-      }
-    }
-    return false;
   }
 
   /** Writes the current Raft configuration to disk, unless it is already stored. */

@@ -204,7 +204,7 @@ public final class ClusterJoiner {
   }
 
   private ClusterStateResponse readClusterState() {
-    LastLogPosition end = eligibility.lastLogEntry();
+    LastLogPosition end = LastLogPosition.of(context);
     long snapshotIndex = CrashSafeSnapshotStore.of(context).index();
     if (end.index() == 0 && snapshotIndex != 0) {
       // Members with empty logs must not start over beside a snapshot that was just received.

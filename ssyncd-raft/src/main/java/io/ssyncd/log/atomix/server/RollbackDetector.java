@@ -1,7 +1,7 @@
 package io.ssyncd.log.atomix.server;
 
 import io.ssyncd.log.LogConfig;
-import io.ssyncd.log.atomix.guard.ElectionEligibility;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.net.Transport;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.roster.ProgressMarks;
@@ -37,7 +37,6 @@ public final class RollbackDetector {
   private final Transport transport;
   private final Supplier<Duration> requestTimeout;
   private final Membership membership;
-  private final ElectionEligibility eligibility;
   private final VotingRestrictionAfterLogLoss restriction;
   private final ProgressMarks marks;
 
@@ -57,14 +56,12 @@ public final class RollbackDetector {
       Transport transport,
       Supplier<Duration> requestTimeout,
       Membership membership,
-      ElectionEligibility eligibility,
       VotingRestrictionAfterLogLoss restriction) {
     this.config = config;
     this.context = context;
     this.transport = transport;
     this.requestTimeout = requestTimeout;
     this.membership = membership;
-    this.eligibility = eligibility;
     this.restriction = restriction;
     marks = new ProgressMarks(config, this::exchangeWithAll);
     startedWithMark = marks.storedOwnMark() > 0;
@@ -104,7 +101,7 @@ public final class RollbackDetector {
     if (restriction.isTargetUnknown()
         && context.getCommitIndex() > suspectCommitIndex
         && isLevelWithLeader()) {
-      restriction.setCatchUpTarget(eligibility.lastLogEntry());
+      restriction.setCatchUpTarget(LastLogPosition.of(context));
     }
   }
 
@@ -112,7 +109,7 @@ public final class RollbackDetector {
   private boolean isLevelWithLeader() {
     return context.getLeader() != null
         && context.hasAllReportedCommits()
-        && eligibility.lastLogEntry().term() == context.getTerm();
+        && LastLogPosition.of(context).term() == context.getTerm();
   }
 
   private void exchangeWithAll() {

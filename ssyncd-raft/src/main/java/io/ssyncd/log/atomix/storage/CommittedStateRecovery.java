@@ -1,11 +1,10 @@
 package io.ssyncd.log.atomix.storage;
 
 import io.atomix.protocols.raft.impl.RaftContext;
-import io.atomix.protocols.raft.storage.log.entry.RaftLogEntry;
-import io.atomix.storage.journal.Indexed;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
 import io.ssyncd.log.atomix.base.FatalErrorHandler;
+import io.ssyncd.log.atomix.codec.LastLogPosition;
 import io.ssyncd.log.atomix.disk.CommitIndexFile;
 import io.ssyncd.log.atomix.disk.CommitIndexFile.Content;
 import io.ssyncd.log.file.OwnFiles;
@@ -80,7 +79,7 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
     long committed =
         context.getCluster().getConfiguration() == null
             ? 0
-            : content.committedPrefixOf(lastLogTerm(), lastIndex);
+            : content.committedPrefixOf(LastLogPosition.of(context).term(), lastIndex);
     long snapshotIndex = CrashSafeSnapshotStore.of(context).index();
     recoveredIndex = Math.max(committed, snapshotIndex);
     formerIndex = Math.max(content.index(), lastIndex > content.logEnd() ? lastIndex : 0);
@@ -116,7 +115,9 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
     long index = Math.min(context.getCommitIndex(), lastIndex);
     // The current term proves nothing about the recovered index, because no leader confirmed it.
     if (index > recoveredIndex) {
-      store(new Content(index, context.getTerm(), lastLogTerm(), 0, boot), lastIndex);
+      store(
+          new Content(index, context.getTerm(), LastLogPosition.of(context).term(), 0, boot),
+          lastIndex);
     }
   }
 
@@ -149,11 +150,6 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
     } catch (IOException e) {
       throw halt.halt("cannot write the commit index to disk: " + e, e);
     }
-  }
-
-  private long lastLogTerm() {
-    Indexed<RaftLogEntry> last = context.getLogWriter().getLastEntry();
-    return last == null ? 0 : last.entry().term();
   }
 
   /** Stops updating the file, and ends {@link #awaitRecovery}. Idempotent. */
