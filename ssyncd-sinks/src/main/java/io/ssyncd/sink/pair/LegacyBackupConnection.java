@@ -145,7 +145,9 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
       socket.setSoTimeout(HANDSHAKE_TIMEOUT_MS);
       InputStream in = socket.getInputStream();
       for (int read = in.read(bytes); read >= 0; read = in.read(bytes)) {
-        decoder.feed(ByteBuffer.wrap(bytes, 0, read), this::onFrame);
+        ByteBuffer received = ByteBuffer.wrap(bytes, 0, read);
+PairFrame frame;
+while ((frame = decoder.next(received)) != null) { onFrame(frame); }
         if (!handshakeDone
             && decoder.offset()
                 // The handshake is complete once the decoder has consumed the first frame, which

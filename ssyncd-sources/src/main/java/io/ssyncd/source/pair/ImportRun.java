@@ -103,15 +103,6 @@ public final class ImportRun {
     }
   }
 
-  /** Carries a checked exception from the frame callback through {@link PairDecoder}. */
-  private static final class UncheckedImportException extends RuntimeException {
-    private static final long serialVersionUID = 1L;
-
-    UncheckedImportException(ImportOverException cause) {
-      super(cause);
-    }
-  }
-
   /**
    * Creates an import that has not started yet.
    *
@@ -185,8 +176,6 @@ public final class ImportRun {
           backoff.reset();
         }
         sleepBeforeReconnect(backoff.nextDelay(), progress);
-      } catch (UncheckedImportException e) {
-        throw (ImportOverException) e.getCause();
       }
     }
   }
@@ -264,7 +253,10 @@ public final class ImportRun {
     while (shouldContinueImporting()) {
       ByteBuffer read = readBytesFromLegacyMaster(socket);
       try {
-        decoder.feed(read, this::onFrame);
+        PairFrame frame;
+        while ((frame = decoder.next(read)) != null) {
+          onFrame(frame);
+        }
       } catch (MalformedFrameException e) {
         log.warn(
             "Import: {} sent data that violates the legacy protocol, so the connection is closed:"
@@ -293,7 +285,7 @@ public final class ImportRun {
     }
   }
 
-  private void onFrame(PairFrame frame) {
+  private void onFrame(PairFrame frame) throws ImportOverException {
     long now = System.nanoTime();
     boolean live = dump.endReason() != DumpEnd.How.NOT_YET;
     dump.onFrame(frame, now);
@@ -303,11 +295,7 @@ public final class ImportRun {
           refused.offset(),
           refused.reason());
     }
-    try {
-      importer.onFrame(frame, live);
-    } catch (ImportOverException e) {
-      throw new UncheckedImportException(e);
-    }
+    importer.onFrame(frame, live);
   }
 
   private void runPeriodicTasks(Progress progress) throws IOException, ImportOverException {

@@ -5,7 +5,6 @@ import static io.ssyncd.source.pair.LegacyFrameFormat.MAX_FRAME;
 
 import io.ssyncd.source.pound.MalformedFrameException;
 import java.nio.ByteBuffer;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,31 +38,27 @@ public final class PairDecoder {
   }
 
   /**
-   * Consumes {@code in} and passes every complete frame to {@code out}. If {@code out} throws, its
-   * frame counts as consumed and the remaining bytes stay in {@code in}.
+   * Consumes {@code in} up to the end of the next frame, and returns that frame. Returns null if
+   * {@code in} ends first.
    *
-   * @throws MalformedFrameException if framing is lost; earlier frames have been delivered, and all
-   *     further calls throw the same exception
+   * @throws MalformedFrameException if framing is lost; all further calls throw the same exception
    */
-  public void feed(ByteBuffer in, Consumer<PairFrame> out) throws MalformedFrameException {
+  public @Nullable PairFrame next(ByteBuffer in) throws MalformedFrameException {
     if (fault != null) {
       throw fault;
     }
-    while (in.hasRemaining()) {
-      if (toSkip > 0) {
-        skipOversizedFrame(in, out);
-      } else if (bufferedBytes < HEADER_BYTES) {
-        fillFrameBufferToLength(in, HEADER_BYTES);
-        if (bufferedBytes == HEADER_BYTES) {
-          parseHeader(out);
-        }
-      } else {
-        fillFrameBufferToLength(in, length);
-        if (bufferedBytes == length) {
-          emitFrame(fields.parse(frame, length, offset), out);
-        }
+    if (bufferedBytes < HEADER_BYTES) {
+      fillFrameBufferToLength(in, HEADER_BYTES);
+      if (bufferedBytes < HEADER_BYTES) {
+        return null;
       }
+      parseHeader();
     }
+    if (toSkip > 0) {
+      return skipOversizedFrame(in);
+    }
+    fillFrameBufferToLength(in, length);
+    return bufferedBytes < length ? null : endFrame(fields.parse(frame, length, offset));
   }
 
   private void fillFrameBufferToLength(ByteBuffer in, int targetLength) {
@@ -72,17 +67,15 @@ public final class PairDecoder {
     bufferedBytes += part;
   }
 
-  private void skipOversizedFrame(ByteBuffer in, Consumer<PairFrame> out) {
+  private @Nullable PairFrame skipOversizedFrame(ByteBuffer in) {
     int part = Math.min(in.remaining(), toSkip);
     in.position(in.position() + part);
     toSkip -= part;
-    if (toSkip == 0) {
-      emitFrame(new PairFrame.Refused(frame[2] & 0xff, "too-long", offset), out);
-    }
+    return toSkip > 0 ? null : endFrame(new PairFrame.Refused(frame[2] & 0xff, "too-long", offset));
   }
 
   /** Validates the buffered frame header and reads the frame length. */
-  private void parseHeader(Consumer<PairFrame> out) throws MalformedFrameException {
+  private void parseHeader() throws MalformedFrameException {
     if ((frame[0] & 0xff) != LegacyFrameFormat.MAGIC_0
         || (frame[1] & 0xff) != LegacyFrameFormat.MAGIC_1) {
       throw recordFramingError("does not begin with the magic bytes ef ab");
@@ -100,17 +93,15 @@ public final class PairDecoder {
       throw recordFramingError("has the invalid length " + declaredLength);
     }
     length = Math.max(HEADER_BYTES, declaredLength);
-    if (length == HEADER_BYTES) {
-      emitFrame(fields.parse(frame, length, offset), out);
-    } else if (length > MAX_FRAME) {
+    if (length > MAX_FRAME) {
       toSkip = length - HEADER_BYTES;
     }
   }
 
-  private void emitFrame(PairFrame decodedFrame, Consumer<PairFrame> out) {
+  private PairFrame endFrame(PairFrame decodedFrame) {
     offset += length;
     bufferedBytes = 0;
-    out.accept(decodedFrame);
+    return decodedFrame;
   }
 
   private MalformedFrameException recordFramingError(String problem) {

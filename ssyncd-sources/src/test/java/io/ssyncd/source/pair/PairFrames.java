@@ -23,10 +23,10 @@ final class PairFrames {
     int from = 0;
     try {
       for (int cut : cuts) {
-        decoder.feed(ByteBuffer.wrap(stream, from, cut - from), frames::add);
+        decodeInto(decoder, ByteBuffer.wrap(stream, from, cut - from), frames);
         from = cut;
       }
-      decoder.feed(ByteBuffer.wrap(stream, from, stream.length - from), frames::add);
+      decodeInto(decoder, ByteBuffer.wrap(stream, from, stream.length - from), frames);
     } catch (MalformedFrameException e) {
       fault = e.getMessage();
     }
@@ -39,5 +39,13 @@ final class PairFrames {
       cuts[i] = i;
     }
     return decode(stream, cuts);
+  }
+
+  private static void decodeInto(PairDecoder decoder, ByteBuffer in, List<PairFrame> frames)
+      throws MalformedFrameException {
+    PairFrame frame;
+    while ((frame = decoder.next(in)) != null) {
+      frames.add(frame);
+    }
   }
 }
