@@ -17,6 +17,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
@@ -128,9 +129,9 @@ public final class BackupListener implements AutoCloseable {
         connections.size(),
         connections.stream().mapToInt(LegacyBackupConnection::queuedChanges).max().orElse(0),
         config.maxWaiting(),
-        counters.sentFrameCount(),
-        counters.unsentChangeCountsByReason(),
-        counters.disconnectsByReason());
+        counters.frames.get(),
+        new TreeMap<>(counters.notSent.asMap()),
+        new TreeMap<>(counters.dropped.asMap()));
   }
 
   /** Returns the current warnings about legacy backups. May be called from any thread. */
@@ -139,7 +140,7 @@ public final class BackupListener implements AutoCloseable {
     if (!problem.isEmpty()) {
       all.add(LegacyPairWarning.OLD_BACKUPS_NOT_SERVED.createWarning(problem));
     }
-    long ids = counters.unsentChangeCountsByReason().getOrDefault("id-over-255", 0L);
+    long ids = counters.notSent.get("id-over-255");
     if (ids > 0 && !connections.isEmpty()) {
       all.add(
           LegacyPairWarning.OLD_BACKUP_IDS.createWarning(
@@ -151,13 +152,11 @@ public final class BackupListener implements AutoCloseable {
         .anyMatch(LegacyBackupConnection::hasSessionsWithUnknownServiceOrBackend)) {
       all.add(
           LegacyPairWarning.OLD_BACKUP_PLACES.createWarning(
-              counters
-                      .unsentChangeCountsByReason()
-                      .get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
+              counters.notSent.get(LegacyBackupFrameWriter.REASON_NO_LOCAL_BACKEND)
                   + " session changes were not sent to legacy backups, because this host's"
                   + " pound.cfg lacks their service or backend."));
     }
-    if (counters.hasSeenListenerWithMultipleServices() && !connections.isEmpty()) {
+    if (counters.multipleServicesSent && !connections.isEmpty()) {
       all.add(
           LegacyPairWarning.OLD_BACKUP_SERVICES.createWarning(
               "A Pound listener has sessions in several services, but a legacy backup stores the"
@@ -264,7 +263,7 @@ public final class BackupListener implements AutoCloseable {
   }
 
   private void refuse(Socket socket, String why) throws IOException {
-    counters.countDisconnect(why);
+    counters.dropped.incrementAndGet(why);
     warnRateLimited(
         "Refused a connection from "
             + socket.getRemoteSocketAddress()
@@ -281,7 +280,7 @@ public final class BackupListener implements AutoCloseable {
               ? null
               : connection.findReasonToDisconnect(config.patience().toNanos());
       if (why != null) {
-        counters.countDisconnect(why);
+        counters.dropped.incrementAndGet(why);
         log.warn(
             "Disconnected the legacy backup {} (reason: {}). It must reconnect to get a full dump.",
             connection.remoteAddressText(),

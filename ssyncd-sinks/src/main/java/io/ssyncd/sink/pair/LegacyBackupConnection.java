@@ -146,8 +146,10 @@ final class LegacyBackupConnection implements TableListener, AutoCloseable {
       InputStream in = socket.getInputStream();
       for (int read = in.read(bytes); read >= 0; read = in.read(bytes)) {
         ByteBuffer received = ByteBuffer.wrap(bytes, 0, read);
-PairFrame frame;
-while ((frame = decoder.next(received)) != null) { onFrame(frame); }
+        PairFrame frame;
+        while ((frame = decoder.next(received)) != null) {
+          onFrame(frame);
+        }
         if (!handshakeDone
             && decoder.offset()
                 // The handshake is complete once the decoder has consumed the first frame, which
@@ -267,7 +269,7 @@ while ((frame = decoder.next(received)) != null) { onFrame(frame); }
   private void recordDisconnectReason(String why) {
     if (disconnectReason == null) {
       disconnectReason = why;
-      counters.countDisconnect(why);
+      counters.dropped.incrementAndGet(why);
       log.warn("Disconnected the legacy backup {} (reason: {}).", remoteAddressText(), why);
     }
   }

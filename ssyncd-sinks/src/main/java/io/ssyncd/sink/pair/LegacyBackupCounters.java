@@ -1,45 +1,18 @@
 package io.ssyncd.sink.pair;
 
-import java.util.SortedMap;
-import java.util.concurrent.ConcurrentSkipListMap;
+import com.google.common.util.concurrent.AtomicLongMap;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** Counters that are shared by all connections to legacy backups. Thread-safe. */
 final class LegacyBackupCounters {
-  private final AtomicLong frames = new AtomicLong();
-  private final SortedMap<String, Long> notSent = new ConcurrentSkipListMap<>();
-  private final SortedMap<String, Long> dropped = new ConcurrentSkipListMap<>();
-  private volatile boolean multipleServicesSent;
+  final AtomicLong frames = new AtomicLong();
 
-  void countSentFrame() {
-    frames.incrementAndGet();
-  }
+  /** The changes that the legacy protocol cannot carry, by reason. */
+  final AtomicLongMap<String> notSent = AtomicLongMap.create();
 
-  void countUnsendableChange(String reason) {
-    notSent.merge(reason, 1L, Long::sum);
-  }
+  /** The disconnected or refused backups, by reason. */
+  final AtomicLongMap<String> dropped = AtomicLongMap.create();
 
-  void countDisconnect(String reason) {
-    dropped.merge(reason, 1L, Long::sum);
-  }
-
-  void recordListenerWithMultipleServices() {
-    multipleServicesSent = true;
-  }
-
-  long sentFrameCount() {
-    return frames.get();
-  }
-
-  boolean hasSeenListenerWithMultipleServices() {
-    return multipleServicesSent;
-  }
-
-  SortedMap<String, Long> unsentChangeCountsByReason() {
-    return new ConcurrentSkipListMap<>(notSent);
-  }
-
-  SortedMap<String, Long> disconnectsByReason() {
-    return new ConcurrentSkipListMap<>(dropped);
-  }
+  /** Whether sessions of several services of one listener have been sent. */
+  volatile boolean multipleServicesSent;
 }

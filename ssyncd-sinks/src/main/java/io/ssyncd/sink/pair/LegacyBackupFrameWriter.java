@@ -66,7 +66,7 @@ final class LegacyBackupFrameWriter {
   private void sendPut(HttpSession replicatedSession) throws IOException {
     HttpSession session = indexMapper.translateToLocalPoundPositions(replicatedSession);
     if (session == null) {
-      counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
+      counters.notSent.incrementAndGet(REASON_NO_LOCAL_BACKEND);
       return;
     }
     HttpSession other = indexMapper.findSessionByAlternateKey(replicatedSession.key());
@@ -77,7 +77,7 @@ final class LegacyBackupFrameWriter {
     detectListenerWithMultipleServices(session.key());
     sentScopes.add(session.key().scope());
     PairEncoder.session(session, bufferWithSpaceForOneFrame());
-    counters.countSentFrame();
+    counters.frames.incrementAndGet();
   }
 
   /**
@@ -88,7 +88,7 @@ final class LegacyBackupFrameWriter {
   private void detectListenerWithMultipleServices(HttpKey key) {
     Long before = serviceOf.putIfAbsent(key.farm() + "/" + key.listener(), key.service());
     if (before != null && before != key.service()) {
-      counters.recordListenerWithMultipleServices();
+      counters.multipleServicesSent = true;
     }
   }
 
@@ -100,12 +100,12 @@ final class LegacyBackupFrameWriter {
     try {
       jiffies = stamps.of(entry);
     } catch (IOException e) {
-      counters.countUnsendableChange("no-jiffies");
+      counters.notSent.incrementAndGet("no-jiffies");
       return;
     }
     sentScopes.add(entry.key().scope());
     PairEncoder.entry(entry.key(), entry.ttl(), jiffies, bufferWithSpaceForOneFrame());
-    counters.countSentFrame();
+    counters.frames.incrementAndGet();
   }
 
   void sendMutation(Mutation mutation) throws IOException, InterruptedException {
@@ -123,14 +123,14 @@ final class LegacyBackupFrameWriter {
       sendDelete(http);
     } else if (key instanceof RecentKey recent && checkSendable(PairEncoder.refusal(recent))) {
       PairEncoder.entryGone(recent, bufferWithSpaceForOneFrame());
-      counters.countSentFrame();
+      counters.frames.incrementAndGet();
     }
   }
 
   private void sendDelete(HttpKey replicatedKey) throws IOException {
     HttpKey key = indexMapper.translateToLocalPoundPositions(replicatedKey);
     if (key == null) {
-      counters.countUnsendableChange(REASON_NO_LOCAL_BACKEND);
+      counters.notSent.incrementAndGet(REASON_NO_LOCAL_BACKEND);
       return;
     }
     HttpSession other = indexMapper.findSessionByAlternateKey(replicatedKey);
@@ -141,7 +141,7 @@ final class LegacyBackupFrameWriter {
       sendPut(other);
     } else if (checkSendable(PairEncoder.refusal(key))) {
       PairEncoder.sessionGone(key, bufferWithSpaceForOneFrame());
-      counters.countSentFrame();
+      counters.frames.incrementAndGet();
     }
   }
 
@@ -160,12 +160,12 @@ final class LegacyBackupFrameWriter {
       } else {
         PairEncoder.tableFlushed(scope.name(), bufferWithSpaceForOneFrame());
       }
-      counters.countSentFrame();
+      counters.frames.incrementAndGet();
     }
   }
 
   private boolean checkSendable(Optional<String> unsendableReason) {
-    unsendableReason.ifPresent(counters::countUnsendableChange);
+    unsendableReason.ifPresent(counters.notSent::incrementAndGet);
     return unsendableReason.isEmpty();
   }
 
