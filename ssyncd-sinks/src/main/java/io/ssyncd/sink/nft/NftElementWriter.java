@@ -1,5 +1,6 @@
 package io.ssyncd.sink.nft;
 
+import com.google.common.collect.Lists;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.internal.HostClock;
@@ -139,8 +140,7 @@ final class NftElementWriter {
    */
   void writeElementsToKernel(List<Element> elements, boolean packetsMayModifyMap)
       throws IOException, InterruptedException, FencedException {
-    for (int from = 0; from < elements.size(); from += CHUNK_SIZE) {
-      List<Element> chunk = elements.subList(from, Math.min(elements.size(), from + CHUNK_SIZE));
+    for (List<Element> chunk : Lists.partition(elements, CHUNK_SIZE)) {
       if (packetsMayModifyMap) {
         refreshCachedElementsFromKernel(keysAlreadyInMap(chunk));
       }
@@ -222,10 +222,9 @@ final class NftElementWriter {
 
   /** Deletes the elements with the given keys, and returns how many of them existed. */
   int remove(Collection<Bytes> keys) throws IOException, InterruptedException, FencedException {
-    List<Bytes> all = List.copyOf(keys);
     int gone = 0;
-    for (int from = 0; from < all.size(); from += CHUNK_SIZE) {
-      List<Bytes> rest = all.subList(from, Math.min(all.size(), from + CHUNK_SIZE));
+    for (List<Bytes> chunk : Lists.partition(List.copyOf(keys), CHUNK_SIZE)) {
+      List<Bytes> rest = chunk;
       for (int tries = 1; !rest.isEmpty(); tries++) {
         checkNotCancelled();
         List<Refusal> refusals = maps.write(map, rest, List.of());

@@ -1,14 +1,13 @@
 package io.ssyncd.sink.nft;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 
 /**
@@ -43,22 +42,13 @@ record NftRecordsToWrite(
    */
   static NftRecordsToWrite selectForNextWrite(
       Map<SessionKey, SessionRecord> lastWrittenRecords, Map<SessionKey, SessionRecord> records) {
-    List<SessionRecord> changed = new ArrayList<>();
-    List<OpaqueKey> deletedKeys = new ArrayList<>();
-    records.forEach(
-        (key, record) -> {
-          if (!Objects.equals(record, lastWrittenRecords.get(key))) {
-            changed.add(record);
-          }
-        });
-    lastWrittenRecords
-        .keySet()
-        .forEach(
-            key -> {
-              if (!records.containsKey(key) && key instanceof OpaqueKey opaqueKey) {
-                deletedKeys.add(opaqueKey);
-              }
-            });
+    List<SessionRecord> changed =
+        Lists.filter(
+            records.values(), record -> !record.equals(lastWrittenRecords.get(record.key())));
+    List<OpaqueKey> deletedKeys =
+        Lists.map(
+            lastWrittenRecords.keySet(),
+            key -> !records.containsKey(key) && key instanceof OpaqueKey deleted ? deleted : null);
     return lastWrittenRecords.isEmpty()
             || (changed.size() + deletedKeys.size()) * FULL_SCAN_RATIO > records.size()
         ? ofAllRecords(records.values())

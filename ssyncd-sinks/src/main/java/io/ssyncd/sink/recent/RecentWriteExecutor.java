@@ -1,5 +1,6 @@
 package io.ssyncd.sink.recent;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
@@ -156,7 +157,7 @@ final class RecentWriteExecutor {
     }
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
-    List<RecentEntry> entries = toRecentEntries(order.table().records(Scope.table(table.name())));
+    List<RecentEntry> entries = Lists.map(order.table().records(Scope.table(table.name())), record -> record instanceof RecentEntry entry ? entry : null);
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
@@ -339,15 +340,6 @@ final class RecentWriteExecutor {
     return report;
   }
 
-  private static List<RecentEntry> toRecentEntries(List<SessionRecord> records) {
-    List<RecentEntry> entries = new ArrayList<>(records.size());
-    for (SessionRecord session : records) {
-      if (session instanceof RecentEntry entry) {
-        entries.add(entry);
-      }
-    }
-    return entries;
-  }
 
   /**
    * Finds clients that changed their backend on this host while the change could not be replicated.

@@ -1,5 +1,6 @@
 package io.ssyncd.source.nft;
 
+import com.google.common.collect.Lists;
 import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.Bytes;
 import java.io.IOException;
@@ -230,10 +231,9 @@ final class NetlinkNftMaps implements NftMaps {
   public List<Element> get(MapShape map, Collection<Bytes> keys) throws IOException {
     MapName name = MapName.of(map);
     List<Element> found = new ArrayList<>();
-    List<Bytes> wanted = List.copyOf(keys);
-    for (int at = 0; at < wanted.size(); at += LOOKUP_BATCH_SIZE) {
+    for (List<Bytes> batch : Lists.partition(List.copyOf(keys), LOOKUP_BATCH_SIZE)) {
       out.clear();
-      for (Bytes key : wanted.subList(at, Math.min(wanted.size(), at + LOOKUP_BATCH_SIZE))) {
+      for (Bytes key : batch) {
         int list = beginElementMessage(GET_ELEMENTS, 0, name).beginNested(NftElementCodec.LIST);
         NftElementCodec.appendKeyOnlyElement(out, key);
         out.endNested(list).endMessage();

@@ -1,5 +1,8 @@
 package io.ssyncd.source.pair;
 
+import com.google.common.collect.HashMultiset;
+import com.google.common.collect.Maps;
+import com.google.common.collect.Multiset;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import java.util.HashMap;
@@ -20,8 +23,8 @@ final class ImportedKeyTracker {
    */
   private final Map<SessionKey, Integer> lastConnectionByKey = new HashMap<>();
 
-  private final Map<ImportedRecordGroup, Integer> countByGroup = new HashMap<>();
-  private final SortedMap<Scope, Integer> countByScope = new TreeMap<>();
+  private final Multiset<ImportedRecordGroup> countByGroup = HashMultiset.create();
+  private final Multiset<Scope> countByScope = HashMultiset.create();
 
   ImportedKeyTracker(int capacity) {
     this.capacity = capacity;
@@ -41,16 +44,15 @@ final class ImportedKeyTracker {
     if (lastConnectionByKey.put(key, connectionNumber) != null) {
       return false;
     }
-    countByGroup.merge(ImportedRecordGroup.of(key), 1, Integer::sum);
-    countByScope.merge(key.scope(), 1, Integer::sum);
+    countByGroup.add(ImportedRecordGroup.of(key));
+    countByScope.add(key.scope());
     return true;
   }
 
   void remove(SessionKey key) {
     if (lastConnectionByKey.remove(key) != null) {
-      countByGroup.computeIfPresent(
-          ImportedRecordGroup.of(key), (group, count) -> count == 1 ? null : count - 1);
-      countByScope.computeIfPresent(key.scope(), (scope, count) -> count == 1 ? null : count - 1);
+      countByGroup.remove(ImportedRecordGroup.of(key));
+      countByScope.remove(key.scope());
     }
   }
 
@@ -59,11 +61,11 @@ final class ImportedKeyTracker {
   }
 
   int count(ImportedRecordGroup group) {
-    return countByGroup.getOrDefault(group, 0);
+    return countByGroup.count(group);
   }
 
   SortedMap<Scope, Integer> keyCountsPerFarmOrTable() {
-    return new TreeMap<>(countByScope);
+    return new TreeMap<>(Maps.asMap(countByScope.elementSet(), countByScope::count));
   }
 
   /**

@@ -1,7 +1,9 @@
 package io.ssyncd.source.pair;
 
+import com.google.common.collect.HashMultiset;
+import com.google.common.collect.Maps;
+import com.google.common.collect.Multiset;
 import io.ssyncd.session.SessionKey;
-import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +22,7 @@ import java.util.Objects;
 final class LegacyDeletionDelayQueue {
   private final int capacity;
   private final Map<SessionKey, DeferredDeletion> pending = new LinkedHashMap<>();
-  private final Map<ImportedRecordGroup, Integer> countByGroup = new LinkedHashMap<>();
+  private final Multiset<ImportedRecordGroup> countByGroup = HashMultiset.create();
 
   private record DeferredDeletion(long dueMs, long masterLastUsedMs) {}
 
@@ -40,7 +42,7 @@ final class LegacyDeletionDelayQueue {
       return;
     }
     pending.put(key, new DeferredDeletion(dueMs, masterLastUsedMs));
-    countByGroup.merge(ImportedRecordGroup.of(key), 1, Integer::sum);
+    countByGroup.add(ImportedRecordGroup.of(key));
   }
 
   /**
@@ -48,14 +50,7 @@ final class LegacyDeletionDelayQueue {
    * #discardAllInServiceOrTable} is called.
    */
   List<SessionKey> keysDueForDeletion(long nowMs) {
-    List<SessionKey> now = new ArrayList<>();
-    pending.forEach(
-        (key, one) -> {
-          if (one.dueMs() <= nowMs) {
-            now.add(key);
-          }
-        });
-    return now;
+    return List.copyOf(Maps.filterValues(pending, one -> one.dueMs() <= nowMs).keySet());
   }
 
   /**
@@ -68,7 +63,7 @@ final class LegacyDeletionDelayQueue {
   }
 
   int countInServiceOrTable(ImportedRecordGroup group) {
-    return countByGroup.getOrDefault(group, 0);
+    return countByGroup.count(group);
   }
 
   int size() {
@@ -80,10 +75,10 @@ final class LegacyDeletionDelayQueue {
    * number.
    */
   int discardAllInServiceOrTable(ImportedRecordGroup group) {
-    int before = pending.size();
     pending.keySet().removeIf(key -> ImportedRecordGroup.of(key).equals(group));
-    countByGroup.remove(group);
-    return before - pending.size();
+    int discarded = countByGroup.count(group);
+    countByGroup.setCount(group, 0);
+    return discarded;
   }
 
   void discardAll() {
@@ -96,8 +91,7 @@ final class LegacyDeletionDelayQueue {
     if (pending.remove(key) == null) {
       return false;
     }
-    countByGroup.computeIfPresent(
-        ImportedRecordGroup.of(key), (group, count) -> count == 1 ? null : count - 1);
+    countByGroup.remove(ImportedRecordGroup.of(key));
     return true;
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pair;
 
+import com.google.common.collect.Maps;
 import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.session.RecentKey;
@@ -134,14 +135,7 @@ final class XtRecentEntryImporter {
   }
 
   List<RecentKey> keysAwaitingTimestampConversion() {
-    List<RecentKey> waiting = new ArrayList<>();
-    rawEntries.forEach(
-        (key, row) -> {
-          if (row.deferred) {
-            waiting.add(key);
-          }
-        });
-    return waiting;
+    return List.copyOf(Maps.filterValues(rawEntries, row -> row.deferred).keySet());
   }
 
   /**

@@ -75,7 +75,11 @@ public final class SourceHealth {
    * @return whether the warning is new
    */
   public synchronized boolean warn(String code, String subject, String text) {
-    return warnings.computeIfAbsent(code, c -> new TreeMap<>()).put(subject, text) == null;
+    return textsBySubject(code).put(subject, text) == null;
+  }
+
+  private SortedMap<String, String> textsBySubject(String code) {
+    return warnings.computeIfAbsent(code, unused -> new TreeMap<>());
   }
 
   /**
@@ -101,10 +105,7 @@ public final class SourceHealth {
 
   /** Clears the warning with the given code and subject. */
   public synchronized void clear(String code, String subject) {
-    SortedMap<String, String> bySubject = warnings.get(code);
-    if (bySubject != null) {
-      bySubject.remove(subject);
-    }
+    textsBySubject(code).remove(subject);
   }
 
   /**
@@ -112,10 +113,7 @@ public final class SourceHealth {
    * subjects}.
    */
   public synchronized void retain(String code, Set<String> subjects) {
-    SortedMap<String, String> bySubject = warnings.get(code);
-    if (bySubject != null) {
-      bySubject.keySet().retainAll(subjects);
-    }
+    textsBySubject(code).keySet().retainAll(subjects);
   }
 
   /** Clears all warnings with the given code. */

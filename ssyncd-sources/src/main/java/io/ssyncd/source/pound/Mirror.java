@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import com.google.common.collect.AbstractIterator;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.session.HttpSession;
 import io.ssyncd.table.packed.LowWatermark;
@@ -9,7 +10,6 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
-import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -166,20 +166,12 @@ public final class Mirror {
   Iterable<HttpKey> keys() {
     PackedMapView all = snapshotSessions();
     return () ->
-        new Iterator<>() {
+        new AbstractIterator<HttpKey>() {
           private final PackedMapView.Cursor each = all.cursor();
-          private boolean more = each.next();
 
           @Override
-          public boolean hasNext() {
-            return more;
-          }
-
-          @Override
-          public HttpKey next() {
-            HttpKey key = decodeSession(each).session().key();
-            more = each.next();
-            return key;
+          protected @Nullable HttpKey computeNext() {
+            return each.next() ? decodeSession(each).session().key() : endOfData();
           }
         };
   }

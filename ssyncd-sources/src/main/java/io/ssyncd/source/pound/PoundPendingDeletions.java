@@ -1,14 +1,13 @@
 package io.ssyncd.source.pound;
 
+import com.google.common.collect.HashMultimap;
+import com.google.common.collect.Maps;
+import com.google.common.collect.SetMultimap;
 import io.ssyncd.session.HttpKey;
-import java.util.ArrayList;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -27,14 +26,14 @@ import org.jspecify.annotations.Nullable;
 final class PoundPendingDeletions {
   private final int capacity;
   private final Map<HttpKey, PendingDeletion> pending = new LinkedHashMap<>();
-  private final Map<Mirror.ServiceId, Set<Long>> backends = new HashMap<>();
+  private final SetMultimap<Mirror.ServiceId, Long> backends = HashMultimap.create();
 
   /**
-   * The keys in {@link #pending} whose deletion is not yet submitted. No set is empty. One expiry
-   * sweep can discard a service's deletions many times, and Pound blocks its clients until ssyncd
-   * has read the sweep's events, so discarding must not scan {@link #pending}.
+   * The keys in {@link #pending} whose deletion is not yet submitted. One expiry sweep can discard
+   * a service's deletions many times, and Pound blocks its clients until ssyncd has read the
+   * sweep's events, so discarding must not scan {@link #pending}.
    */
-  private final Map<Mirror.ServiceId, Set<HttpKey>> unsubmittedByService = new HashMap<>();
+  private final SetMultimap<Mirror.ServiceId, HttpKey> unsubmittedByService = HashMultimap.create();
 
   private static final class PendingDeletion {
     final long dueMs;
@@ -72,9 +71,9 @@ final class PoundPendingDeletions {
       return false;
     }
     pending.put(key, new PendingDeletion(dueMs));
-    addUnsubmittedKey(key);
+    unsubmittedByService.put(Mirror.ServiceId.of(key), key);
     if (backend != null) {
-      backends.computeIfAbsent(Mirror.ServiceId.of(key), s -> new TreeSet<>()).add(backend);
+      backends.put(Mirror.ServiceId.of(key), backend);
     }
     return true;
   }
@@ -104,7 +103,7 @@ final class PoundPendingDeletions {
   }
 
   int unsubmittedDeletionCount(Mirror.ServiceId service) {
-    return unsubmittedByService.getOrDefault(service, Set.of()).size();
+    return unsubmittedByService.get(service).size();
   }
 
   /**
@@ -113,7 +112,7 @@ final class PoundPendingDeletions {
    * for replication.
    */
   Set<Long> backendsOfDeletedSessions(Mirror.ServiceId service) {
-    return backends.getOrDefault(service, Set.of());
+    return backends.get(service);
   }
 
   /**
@@ -121,11 +120,8 @@ final class PoundPendingDeletions {
    * those sessions stay in the replicated state.
    */
   void discardUnsubmittedDeletions(Mirror.ServiceId service) {
-    Set<HttpKey> discarded = unsubmittedByService.remove(service);
-    if (discarded != null) {
-      discarded.forEach(pending::remove);
-    }
-    backends.remove(service);
+    unsubmittedByService.removeAll(service).forEach(pending::remove);
+    backends.removeAll(service);
   }
 
   /**
@@ -133,14 +129,8 @@ final class PoundPendingDeletions {
    * yet submitted for replication.
    */
   List<HttpKey> keysDueForDeletion(long nowMs) {
-    List<HttpKey> due = new ArrayList<>();
-    pending.forEach(
-        (key, entry) -> {
-          if (!entry.reported && entry.dueMs <= nowMs) {
-            due.add(key);
-          }
-        });
-    return due;
+    return List.copyOf(
+        Maps.filterValues(pending, entry -> !entry.reported && entry.dueMs <= nowMs).keySet());
   }
 
   void markDeletionSubmittedToCluster(HttpKey key) {
@@ -160,20 +150,13 @@ final class PoundPendingDeletions {
         (key, entry) -> {
           if (entry.reported) {
             entry.reported = false;
-            addUnsubmittedKey(key);
+            unsubmittedByService.put(Mirror.ServiceId.of(key), key);
           }
         });
   }
 
   List<HttpKey> submittedButUncommittedKeys() {
-    List<HttpKey> reportedKeys = new ArrayList<>();
-    pending.forEach(
-        (key, entry) -> {
-          if (entry.reported) {
-            reportedKeys.add(key);
-          }
-        });
-    return reportedKeys;
+    return List.copyOf(Maps.filterValues(pending, entry -> entry.reported).keySet());
   }
 
   /**
@@ -194,16 +177,10 @@ final class PoundPendingDeletions {
     backends.clear();
   }
 
-  private void addUnsubmittedKey(HttpKey key) {
-    unsubmittedByService.computeIfAbsent(Mirror.ServiceId.of(key), s -> new HashSet<>()).add(key);
-  }
-
   private void removeUnsubmittedKey(HttpKey key) {
     Mirror.ServiceId service = Mirror.ServiceId.of(key);
-    Set<HttpKey> keys = unsubmittedByService.get(service);
-    if (keys != null && keys.remove(key) && keys.isEmpty()) {
-      unsubmittedByService.remove(service);
-      backends.remove(service);
+    if (unsubmittedByService.remove(service, key) && !unsubmittedByService.containsKey(service)) {
+      backends.removeAll(service);
     }
   }
 }

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import com.google.common.collect.Lists;
 import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.session.HttpKey;
 import io.ssyncd.table.packed.PackedMapView;
@@ -145,8 +146,8 @@ final class RestoredTimestampJournal {
         outcomes.add(now);
       }
     }
-    for (int from = 0; from < outcomes.size(); from += PoundControl.MAX_BATCH) {
-      append(outcomes.subList(from, Math.min(outcomes.size(), from + PoundControl.MAX_BATCH)));
+    for (List<RestoredTimestamp> batch : Lists.partition(outcomes, PoundControl.MAX_BATCH)) {
+      append(batch);
     }
     return pending.keySet();
   }

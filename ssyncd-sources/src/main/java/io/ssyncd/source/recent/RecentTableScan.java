@@ -1,5 +1,6 @@
 package io.ssyncd.source.recent;
 
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.warning.KernelWarning;
 import io.ssyncd.session.RecentEntry;
 import io.ssyncd.source.polled.SourceHealth;
@@ -101,12 +102,6 @@ final class RecentTableScan implements RowHandler {
     if (seen >= table.rows.size()) {
       return List.of();
     }
-    List<CachedRecentRow> absent = new ArrayList<>();
-    for (CachedRecentRow known : table.rows.values()) {
-      if (known.lastSeenScan != scanNumber) {
-        absent.add(known);
-      }
-    }
-    return absent;
+    return Lists.filter(table.rows.values(), known -> known.lastSeenScan != scanNumber);
   }
 }
