@@ -124,9 +124,8 @@ final class FarmConfigReader {
     String address = "";
     int port = 0;
     List<ParsedService> services = new ArrayList<>();
-    for (PoundConfigLine line = nextLineInBlock(block);
-        !isEndDirective(line);
-        line = nextLineInBlock(block)) {
+    PoundConfigLine line;
+    while ((line = nextLineInBlock(block)) != null) {
       switch (line.lowerCaseDirective()) {
         case "address" -> address = line.wordArgument();
         case "port" -> port = line.intArgument(1, 65_535);
@@ -166,9 +165,8 @@ final class FarmConfigReader {
     SortedSet<String> requests = new TreeSet<>();
     boolean serviceIgnoreCase = ignoreCase;
     boolean disabled = false;
-    for (PoundConfigLine line = nextLineInBlock(block);
-        !isEndDirective(line);
-        line = nextLineInBlock(block)) {
+    PoundConfigLine line;
+    while ((line = nextLineInBlock(block)) != null) {
       switch (line.lowerCaseDirective()) {
         case "backend" -> {
           backends.add(parseBackend(line));
@@ -216,9 +214,8 @@ final class FarmConfigReader {
     String address = "";
     int port = 0;
     boolean disabled = false;
-    for (PoundConfigLine line = nextLineInBlock(block);
-        !isEndDirective(line);
-        line = nextLineInBlock(block)) {
+    PoundConfigLine line;
+    while ((line = nextLineInBlock(block)) != null) {
       switch (line.lowerCaseDirective()) {
         case "address" -> address = line.wordArgument();
         case "port" -> port = line.intArgument(1, 65_535);
@@ -250,9 +247,8 @@ final class FarmConfigReader {
     SessionType type = SessionType.NONE;
     int ttl = 0;
     String id = "";
-    for (PoundConfigLine line = nextLineInBlock(block);
-        !isEndDirective(line);
-        line = nextLineInBlock(block)) {
+    PoundConfigLine line;
+    while ((line = nextLineInBlock(block)) != null) {
       switch (line.lowerCaseDirective()) {
         case "type" -> {
           if (type != SessionType.NONE) {
@@ -290,30 +286,26 @@ final class FarmConfigReader {
   private String parseOrUrlsBlock(PoundConfigLine block) throws FarmConfigException {
     block.requireNoArgument();
     SortedSet<String> patterns = new TreeSet<>();
-    for (PoundConfigLine line = nextLineInBlock(block);
-        !isEndDirective(line);
-        line = nextLineInBlock(block)) {
+    PoundConfigLine line;
+    while ((line = nextLineInBlock(block)) != null) {
       skipDirective(line, block);
       patterns.add(line.normalizedTextForComparison());
     }
     return String.join(" or ", patterns);
   }
 
-  /** Returns the next line, and fails if the file ends before the block's End. */
-  private PoundConfigLine nextLineInBlock(PoundConfigLine block) throws FarmConfigException {
+  /** Returns the block's next line, or null at its End. Fails if the file ends first. */
+  private @Nullable PoundConfigLine nextLineInBlock(PoundConfigLine block)
+      throws FarmConfigException {
     PoundConfigLine line = lines.next();
     if (line == null) {
       throw block.syntaxError("the " + block.directive() + " block has no End");
     }
-    return line;
-  }
-
-  private static boolean isEndDirective(PoundConfigLine line) throws FarmConfigException {
-    if (!line.lowerCaseDirective().equals("end")) {
-      return false;
+    if (line.lowerCaseDirective().equals("end")) {
+      line.requireNoArgument();
+      return null;
     }
-    line.requireNoArgument();
-    return true;
+    return line;
   }
 
   private static void requireDirective(boolean present, PoundConfigLine block, String directiveName)

@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import com.google.common.base.CharMatcher;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.Locale;
@@ -13,17 +14,16 @@ import java.util.Locale;
  * @param rest the text after the directive, without leading but with trailing whitespace
  */
 record PoundConfigLine(Path file, int number, String directive, String rest) {
+  private static final CharMatcher BLANKS = CharMatcher.anyOf(" \t");
+
   /** Parses a line. Blank lines and comments get an empty directive. */
   static PoundConfigLine parse(Path file, int lineNumber, String text) {
-    int from = skipBlanks(text, 0);
-    int to = from;
-    if (from < text.length() && text.charAt(from) != '#') {
-      while (to < text.length() && !isBlank(text.charAt(to))) {
-        to++;
-      }
-    }
-    String directive = text.substring(from, to);
-    String rest = directive.isEmpty() ? "" : text.substring(skipBlanks(text, to));
+    String content = BLANKS.trimLeadingFrom(text);
+    int blank = BLANKS.indexIn(content);
+    String directive =
+        content.startsWith("#") ? "" : blank < 0 ? content : content.substring(0, blank);
+    String rest =
+        directive.isEmpty() ? "" : BLANKS.trimLeadingFrom(content.substring(directive.length()));
     return new PoundConfigLine(file, lineNumber, directive, rest);
   }
 
@@ -42,11 +42,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
 
   /** Returns the text after the directive, without trailing whitespace. */
   String argumentText() {
-    int to = rest.length();
-    while (to > 0 && isBlank(rest.charAt(to - 1))) {
-      to--;
-    }
-    return rest.substring(0, to);
+    return BLANKS.trimTrailingFrom(rest);
   }
 
   void requireNoArgument() throws FarmConfigException {
@@ -58,7 +54,7 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
   /** Returns the argument, which must be exactly one word. */
   String wordArgument() throws FarmConfigException {
     String word = argumentText();
-    if (word.isEmpty() || word.indexOf(' ') >= 0 || word.indexOf('\t') >= 0) {
+    if (word.isEmpty() || BLANKS.matchesAnyOf(word)) {
       throw syntaxError(directive + " must be followed by exactly one word");
     }
     return word;
@@ -115,18 +111,5 @@ record PoundConfigLine(Path file, int number, String directive, String rest) {
   /** Decodes text that was read as ISO-8859-1 again, as UTF-8. */
   static String reinterpretLatin1AsUtf8(String text) {
     return new String(text.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
-  }
-
-  private static int skipBlanks(String text, int from) {
-    int at = from;
-    while (at < text.length() && isBlank(text.charAt(at))) {
-      at++;
-    }
-    return at;
-  }
-
-  /** Pound treats only spaces and tabs as whitespace. */
-  private static boolean isBlank(char c) {
-    return c == ' ' || c == '\t';
   }
 }

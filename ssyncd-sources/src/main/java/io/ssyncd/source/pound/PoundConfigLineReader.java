@@ -1,5 +1,6 @@
 package io.ssyncd.source.pound;
 
+import com.google.common.collect.Comparators;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -234,9 +235,9 @@ final class PoundConfigLineReader {
 
   private void updateConfigChangeTimeFromFile(Path path) throws IOException {
     Instant modified = Files.getLastModifiedTime(path).toInstant();
-    newest = laterOf(newest, modified);
-    changed = laterOf(changed, modified);
-    changed = laterOf(changed, readCtime(path));
+    newest = Comparators.max(newest, modified);
+    changed = Comparators.max(changed, modified);
+    changed = Comparators.max(changed, readCtime(path));
     trackSymlinkChangeTimes(path.toAbsolutePath(), 0);
   }
 
@@ -247,7 +248,7 @@ final class PoundConfigLineReader {
   private void trackSymlinkChangeTimes(Path path, int linksFollowed) throws IOException {
     for (Path part = path; part != null; part = part.getParent()) {
       if (Files.isSymbolicLink(part) && linksFollowed < MAX_LINKS) {
-        changed = laterOf(changed, readCtime(part, LinkOption.NOFOLLOW_LINKS));
+        changed = Comparators.max(changed, readCtime(part, LinkOption.NOFOLLOW_LINKS));
         trackSymlinkChangeTimes(
             part.resolveSibling(Files.readSymbolicLink(part)), linksFollowed + 1);
       }
@@ -256,10 +257,6 @@ final class PoundConfigLineReader {
 
   private static Instant readCtime(Path path, LinkOption... options) throws IOException {
     return ((FileTime) Files.getAttribute(path, "unix:ctime", options)).toInstant();
-  }
-
-  private static Instant laterOf(Instant one, Instant other) {
-    return one.isAfter(other) ? one : other;
   }
 
   private static final class OpenFile {
