@@ -125,6 +125,12 @@ public final class PoundConnection {
     return lastDump;
   }
 
+  /** Returns whether the last dump showed that Pound sends no session events. */
+  boolean isDeaf() {
+    Dump last = lastDump;
+    return last != null && last.liveness() == Dump.Liveness.DEAF;
+  }
+
   /**
    * Returns whether Pound is known to have told ssyncd about every session change. Pound sends no
    * events while it processes a session that ssyncd wrote. The result is therefore false after a

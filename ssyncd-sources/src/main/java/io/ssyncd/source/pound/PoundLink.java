@@ -196,9 +196,7 @@ public final class PoundLink implements AutoCloseable {
    * @param on the connection to Pound
    */
   public Duration deafPause(PoundConnection on) {
-    Dump last = on.lastDump();
-    boolean isDeaf = last != null && last.liveness() == Dump.Liveness.DEAF;
-    return isDeaf
+    return on.isDeaf()
         ? eventStreamCheck.timeUntilNextCheck(on.peer().process(), System.nanoTime())
         : Duration.ZERO;
   }
@@ -213,11 +211,7 @@ public final class PoundLink implements AutoCloseable {
    */
   public void askDeafAgain() throws InterruptedException {
     PoundConnection now = connection;
-    Dump last = now == null ? null : now.lastDump();
-    if (now == null || last == null || last.liveness() != Dump.Liveness.DEAF) {
-      return;
-    }
-    if (deafPause(now).isZero()) {
+    if (now != null && now.isDeaf() && deafPause(now).isZero()) {
       try {
         Dump unused = now.dump(/* prove= */ true);
       } catch (IOException e) {
@@ -515,8 +509,7 @@ public final class PoundLink implements AutoCloseable {
                   + ": Pound does not respond on its session socket. Check whether the Pound"
                   + " process is stopped or hung."));
     }
-    Dump dump = now.lastDump();
-    if (dump != null && dump.liveness() == Dump.Liveness.DEAF) {
+    if (now.isDeaf()) {
       warnings.add(noEventsWarning(config.socket(), now.peer().process()));
     }
   }

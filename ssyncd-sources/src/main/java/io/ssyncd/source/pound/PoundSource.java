@@ -25,8 +25,8 @@ import org.slf4j.LoggerFactory;
  * are throttled, and deletions of unexpired sessions are delayed.
  *
  * <p>Three threads use this class: the node's event loop, the socket reader thread and a worker
- * thread. One lock guards all state, and is held for one session at a time. The reader thread never
- * queries the replicated state.
+ * thread. This object's lock guards all state, and is held for one session at a time. The reader
+ * thread never queries the replicated state.
  */
 public final class PoundSource implements SessionSource {
   private static final Logger log = LoggerFactory.getLogger(PoundSource.class);
@@ -35,7 +35,6 @@ public final class PoundSource implements SessionSource {
   private final Feed feed;
   private final Scope scope;
   private final PoundLinkConfig config;
-  private final Object lock = new Object();
   private final PoundRestartDetector binding = new PoundRestartDetector();
   private final LocalRecordCreationTimes created = new LocalRecordCreationTimes();
 
@@ -83,7 +82,7 @@ public final class PoundSource implements SessionSource {
   @Override
   public void start(Intake to) {
     PoundConnection now = link.currentConnection();
-    synchronized (lock) {
+    synchronized (this) {
       resetPublishing(to);
       binding.chooseExpectedPoundProcess(now == null ? null : now.peer().process(), link.written());
     }
@@ -91,11 +90,9 @@ public final class PoundSource implements SessionSource {
   }
 
   @Override
-  public void stop() {
-    synchronized (lock) {
-      resetPublishing(null);
-      standby = null;
-    }
+  public synchronized void stop() {
+    resetPublishing(null);
+    standby = null;
   }
 
   @Override
@@ -108,7 +105,7 @@ public final class PoundSource implements SessionSource {
     StandbyPoundSessionCollector next =
         new StandbyPoundSessionCollector(link, to, sinceMs, selectKeyScheme(), created);
     boolean looksFurtherBack;
-    synchronized (lock) {
+    synchronized (this) {
       resetPublishing(null);
       looksFurtherBack = standby != null && next.beginsBefore(standby);
       standby = next;
@@ -120,7 +117,7 @@ public final class PoundSource implements SessionSource {
 
   private void forwardSessionsOfEarlierDumps() {
     for (HttpKey key : link.mirror().keys()) {
-      synchronized (lock) {
+      synchronized (this) {
         Mirrored session = link.mirror().find(key);
         if (standby != null && session != null && session.lastSubmittedVersion() == null) {
           standby.submitIfUsed(session, /* duringSessionDump= */ true);
@@ -148,7 +145,7 @@ public final class PoundSource implements SessionSource {
   /** Makes a standby's session keys follow the configuration that Pound has loaded. */
   private void refreshSessionKeySchemeOnStandby() {
     PoundKeyScheme now = selectKeyScheme();
-    synchronized (lock) {
+    synchronized (this) {
       if (standby != null) {
         standby.setKeyScheme(now);
       }
@@ -157,7 +154,7 @@ public final class PoundSource implements SessionSource {
 
   @Override
   public void resync() {
-    synchronized (lock) {
+    synchronized (this) {
       if (state == PublisherState.OVERFLOWED) {
         state = PublisherState.WAITING;
       }
@@ -174,7 +171,7 @@ public final class PoundSource implements SessionSource {
    */
   private boolean verifyCanPublishSessionsFrom(PeerProcess poundProcess) {
     Intake to;
-    synchronized (lock) {
+    synchronized (this) {
       to = intake;
       if (to == null || state == PublisherState.REPLACED) {
         return false;
@@ -228,7 +225,7 @@ public final class PoundSource implements SessionSource {
   private void migrateSessionKeysToCurrentStableIds() {
     Intake to = activeIngestQueueOrNull();
     PoundFarm farm;
-    synchronized (lock) {
+    synchronized (this) {
       farm = publishedKeyScheme.farm();
     }
     if (to == null || farm == null) {
@@ -250,7 +247,7 @@ public final class PoundSource implements SessionSource {
       }
       HttpSession known = (HttpSession) table.get(moved.key());
       boolean alreadyReplicated = known != null && known.lastAccessMs() >= moved.lastAccessMs();
-      synchronized (lock) {
+      synchronized (this) {
         if (state != PublisherState.REPORTING
             || !tryMoveReplicatedSessionToNewKey(session, placed, moved, alreadyReplicated)) {
           return;
@@ -272,7 +269,7 @@ public final class PoundSource implements SessionSource {
   private void publishNewerLocalSessions(PoundKeyScheme keyScheme, long minDumpSequenceNumber) {
     long run;
     Intake to;
-    synchronized (lock) {
+    synchronized (this) {
       to = intake;
       if (to == null || (state != PublisherState.WAITING && state != PublisherState.REPORTING)) {
         return;
@@ -297,7 +294,7 @@ public final class PoundSource implements SessionSource {
                   .toReplicatedSession(found)
                   .filter(table::isStaleCopyOfDeletedRecord)
                   .isPresent();
-      synchronized (lock) {
+      synchronized (this) {
         if (runId != run || state != PublisherState.REPORTING) {
           return;
         }
@@ -338,7 +335,7 @@ public final class PoundSource implements SessionSource {
     }
     List<HttpKey> unconfirmed;
     PoundKeyScheme keyScheme;
-    synchronized (lock) {
+    synchronized (this) {
       delayedDeletes
           .keysDueForDeletion(config.clock().steadyMillis())
           .forEach(this::publishDeletion);
@@ -348,7 +345,7 @@ public final class PoundSource implements SessionSource {
     TableView table = to.table();
     for (HttpKey key : unconfirmed) {
       if (keyScheme.toReplicatedKey(key).map(table::get).isEmpty()) {
-        synchronized (lock) {
+        synchronized (this) {
           delayedDeletes.forgetCommittedDeletion(key);
         }
       }
@@ -371,7 +368,7 @@ public final class PoundSource implements SessionSource {
       return;
     }
     rewriteRequestedAtError = error;
-    synchronized (lock) {
+    synchronized (this) {
       if (intake == null) {
         return;
       }
@@ -393,7 +390,7 @@ public final class PoundSource implements SessionSource {
   private void resyncIfSessionKeyFormatChanged() {
     PoundKeyScheme now = selectKeyScheme();
     boolean changed;
-    synchronized (lock) {
+    synchronized (this) {
       changed = state == PublisherState.REPORTING && !publishedKeyScheme.equals(now);
     }
     if (changed) {
@@ -421,7 +418,7 @@ public final class PoundSource implements SessionSource {
           sweep.countSessionsKeptDueToClockJump());
     }
     for (HttpKey key : expiredKeys) {
-      synchronized (lock) {
+      synchronized (this) {
         if (state != PublisherState.REPORTING) {
           return;
         }
@@ -443,7 +440,7 @@ public final class PoundSource implements SessionSource {
     if (dump == null || dump.liveness() == Dump.Liveness.DEAF) {
       return null;
     }
-    synchronized (lock) {
+    synchronized (this) {
       return state == PublisherState.REPORTING ? intake : null;
     }
   }
@@ -470,34 +467,28 @@ public final class PoundSource implements SessionSource {
    * Returns whether this source currently submits Pound's session changes for replication. It does
    * so only after it has been started and has read Pound's sessions.
    */
-  public boolean reporting() {
-    synchronized (lock) {
-      return state == PublisherState.REPORTING;
-    }
+  public synchronized boolean reporting() {
+    return state == PublisherState.REPORTING;
   }
 
   /**
    * Returns how many session reports from Pound were left "untold", that is, not replicated. Such a
    * report has an unknown service or backend, or belongs to a service outside any listener.
    */
-  public long untold() {
-    synchronized (lock) {
-      return unknownServiceCount + link.frameHandler().ignoredGlobalServiceEventCount();
-    }
+  public synchronized long untold() {
+    return unknownServiceCount + link.frameHandler().ignoredGlobalServiceEventCount();
   }
 
   /** Returns the number of deletions that are delayed or uncommitted, which tests wait for. */
-  public int pendingDeletionCount() {
-    synchronized (lock) {
-      return delayedDeletes.size();
-    }
+  public synchronized int pendingDeletionCount() {
+    return delayedDeletes.size();
   }
 
   /** Handles the connection and session events from Pound. */
   private final class PoundEventListener implements PoundLinkListener {
     @Override
     public void onNewerSessionKept(HttpKey key) {
-      synchronized (lock) {
+      synchronized (PoundSource.this) {
         Mirrored session = link.mirror().find(key);
         if (standby != null && session != null) {
           standby.submitThrottledUse(session);
@@ -513,7 +504,7 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onSessionReportedByPound(Mirrored session, boolean dumping) {
-      synchronized (lock) {
+      synchronized (PoundSource.this) {
         if (!onSessionAddedOrUpdated(session, dumping) && standby != null) {
           standby.onSessionReportedByPound(session, dumping);
         }
@@ -522,7 +513,7 @@ public final class PoundSource implements SessionSource {
 
     @Override
     public void onSessionDeleted(HttpKey key, @Nullable Mirrored last) {
-      synchronized (lock) {
+      synchronized (PoundSource.this) {
         if (publishOrDelayDeletion(key, last)) {
           deletes.cancelPendingDeletionsIfServiceEmptied(key);
         }
@@ -535,7 +526,7 @@ public final class PoundSource implements SessionSource {
     @Override
     public void onDumpComplete(Dump dump, List<Mirrored> absent) {
       publishNewerLocalSessions();
-      synchronized (lock) {
+      synchronized (PoundSource.this) {
         onSessionsMissingFromDump(absent);
       }
     }
