@@ -66,8 +66,8 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   private final AtomicLong overflowCount = new AtomicLong();
   private volatile @Nullable TableView cluster;
   private volatile @Nullable Warning warning;
-  private @Nullable ScheduledExecutorService thread;
-  private boolean closed;
+  private final ScheduledExecutorService thread =
+      Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("recent-removals"));
 
   RecentRowExpiryScheduler(KernelTables tables) {
     this.tables = tables;
@@ -78,11 +78,9 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    * starts the periodic removal of expired rows.
    */
   synchronized void start(TableView replicatedState) {
+    boolean first = cluster == null;
     cluster = replicatedState;
-    if (thread == null && !closed) {
-      ScheduledExecutorService made =
-          Executors.newSingleThreadScheduledExecutor(Threads.daemonFactory("recent-removals"));
-      thread = made;
+    if (first) {
       scheduleRemovalOfExpiredRows(PACER.minPause().toMillis());
     }
   }
@@ -128,7 +126,7 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
   }
 
   private synchronized void scheduleRemovalOfExpiredRows(long pauseMs) {
-    if (thread != null && !closed) {
+    if (!thread.isShutdown()) {
       var unused =
           thread.schedule(this::removeExpiredRowsAndReschedule, pauseMs, TimeUnit.MILLISECONDS);
     }
@@ -230,9 +228,6 @@ final class RecentRowExpiryScheduler implements AutoCloseable {
    */
   @Override
   public synchronized void close() {
-    closed = true;
-    if (thread != null) {
-      thread.shutdownNow();
-    }
+    thread.shutdownNow();
   }
 }

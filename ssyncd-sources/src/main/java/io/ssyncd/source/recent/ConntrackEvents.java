@@ -16,7 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
@@ -99,16 +99,14 @@ final class ConntrackEvents {
 
   /** Stops reading events and sends SIGTERM to conntrack. */
   synchronized void stop() {
-    Supervisor run = current;
-    current = null;
-    if (run != null) {
-      run.stop();
+    if (current != null) {
+      current.stop();
+      current = null;
     }
   }
 
   synchronized boolean isRunning() {
-    Supervisor run = current;
-    return run != null && run.isAlive();
+    return current != null && current.isAlive();
   }
 
   /**
@@ -137,9 +135,8 @@ final class ConntrackEvents {
   private final class Supervisor implements Runnable {
     private final Path tool;
     private final Runnable onHint;
-    private final Semaphore stopped = new Semaphore(0);
+    private final CountDownLatch stopped = new CountDownLatch(1);
     private @Nullable ConntrackProcess current;
-    private boolean stopRequested;
     private String failure = "";
     private volatile long began = System.nanoTime();
 
@@ -149,13 +146,11 @@ final class ConntrackEvents {
     }
 
     synchronized boolean isAlive() {
-      ConntrackProcess now = current;
-      return now != null && now.process().isAlive();
+      return current != null && current.process().isAlive();
     }
 
     synchronized void stop() {
-      stopRequested = true;
-      stopped.release();
+      stopped.countDown();
       ConntrackProcess now = current;
       if (now != null) {
         now.process().destroy();
@@ -168,7 +163,7 @@ final class ConntrackEvents {
 
     private synchronized boolean tryRegisterProcess(ConntrackProcess startedProcess) {
       current = startedProcess;
-      return !stopRequested;
+      return !isStopRequested();
     }
 
     @Override
@@ -190,7 +185,7 @@ final class ConntrackEvents {
           if (System.nanoTime() - began >= BACKOFF_RESET_NANOS) {
             backoff.reset();
           }
-          if (stopped.tryAcquire(backoff.nextDelay().toMillis(), TimeUnit.MILLISECONDS)) {
+          if (stopped.await(backoff.nextDelay().toMillis(), TimeUnit.MILLISECONDS)) {
             return;
           }
         }
@@ -201,8 +196,8 @@ final class ConntrackEvents {
       }
     }
 
-    private synchronized boolean isStopRequested() {
-      return stopRequested;
+    private boolean isStopRequested() {
+      return stopped.getCount() == 0;
     }
 
     /** Runs conntrack until it exits, and returns a description of why it exited. */
@@ -248,8 +243,7 @@ final class ConntrackEvents {
             health.clear(CODE);
           }
           onHint.run();
-          if (stopped.tryAcquire(BETWEEN_READS_MS, TimeUnit.MILLISECONDS)) {
-            stopped.release();
+          if (stopped.await(BETWEEN_READS_MS, TimeUnit.MILLISECONDS)) {
             return "";
           }
         }
