@@ -136,9 +136,7 @@ final class NftMapSync {
         .refused(Reason.TABLE_FULL, writer.skippedBecauseMapFullCount(), mapFullMessage());
     writer
         .failureReasonsByElement()
-        .forEach(
-            (element, why) ->
-                tally.mismatched(NftElementFormatter.formatElement(map, element) + ": " + why));
+        .forEach((element, why) -> tally.mismatched(describe(element, why)));
     verifyWrittenElements(writer);
     return existing.size();
   }
@@ -217,11 +215,7 @@ final class NftMapSync {
     for (Element current : existing.values()) {
       if (!backends.accepts(current.data()) && mayRemove(current, backends.origin())) {
         removedForUnknownBackend.add(current.key());
-        recordDryRunAction(
-            "remove",
-            () ->
-                NftElementFormatter.formatElement(map, current)
-                    + ": nftlb's rules on this host lack the backend");
+        recordDryRunAction("remove", current, () -> "nftlb's rules on this host lack the backend");
       }
     }
     tally.removed(
@@ -276,11 +270,7 @@ final class NftMapSync {
     writes.sort(Comparator.comparingLong(Element::endMs).reversed());
     for (Element each : writes) {
       recordDryRunAction(
-          "write",
-          () ->
-              NftElementFormatter.formatElement(map, each)
-                  + ": "
-                  + describeWhyElementNeedsWriting(existing.get(each.key())));
+          "write", each, () -> describeWhyElementNeedsWriting(existing.get(each.key())));
     }
     if (known == existing.size()) {
       return;
@@ -293,17 +283,13 @@ final class NftMapSync {
         dropped.add(current.key());
         recordDryRunAction(
             "remove",
+            current,
             () ->
-                NftElementFormatter.formatElement(map, current)
-                    + ": the element was deleted from the replicated state, and the client has not"
+                "the element was deleted from the replicated state, and the client has not"
                     + " used this host since then");
       } else {
         tally.extra(1);
-        recordDryRunAction(
-            "leave",
-            () ->
-                NftElementFormatter.formatElement(map, current)
-                    + ": the element is not in the replicated state");
+        recordDryRunAction("leave", current, () -> "the element is not in the replicated state");
       }
     }
   }
@@ -321,10 +307,14 @@ final class NftMapSync {
                 || restoredWithoutQuorum.contains(local.toRecord().key())));
   }
 
-  private void recordDryRunAction(String action, Supplier<String> element) {
+  private void recordDryRunAction(String action, Element element, Supplier<String> why) {
     if (order.dryRun()) {
-      tally.planned(action, element);
+      tally.planned(action, () -> describe(element, why.get()));
     }
+  }
+
+  private String describe(Element element, String remark) {
+    return NftElementFormatter.formatElement(map, element) + ": " + remark;
   }
 
   private String describeWhyElementNeedsWriting(@Nullable Element localElement) {
@@ -362,15 +352,13 @@ final class NftMapSync {
         tally.applied(1);
       } else if (current != null) {
         tally.mismatched(
-            NftElementFormatter.formatElement(map, each)
-                + ": after the write, the map has "
-                + NftElementFormatter.formatValue(map, current));
+            describe(
+                each,
+                "after the write, the map has " + NftElementFormatter.formatValue(map, current)));
       } else if (each.endMs() <= HostClock.system().unsteppedMillis()) {
         tally.refused(Reason.EXPIRED, () -> "the element has expired");
       } else {
-        tally.mismatched(
-            NftElementFormatter.formatElement(map, each)
-                + ": the element is missing from the map after the write");
+        tally.mismatched(describe(each, "the element is missing from the map after the write"));
       }
     }
   }

@@ -25,7 +25,6 @@ import io.ssyncd.table.Staleness.Use;
 import java.io.IOException;
 import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -157,7 +156,10 @@ final class RecentWriteExecutor {
     }
     // Read the replicated entries under the table's lock, so that an entry whose deletion was just
     // replicated is not written back.
-    List<RecentEntry> entries = Lists.map(order.table().records(Scope.table(table.name())), record -> record instanceof RecentEntry entry ? entry : null);
+    List<RecentEntry> entries =
+        Lists.map(
+            order.table().records(Scope.table(table.name())),
+            record -> record instanceof RecentEntry entry ? entry : null);
     Map<RecentAddress, RecentRow> rows = tables.read(table.name());
     if (!authoritative && !order.dryRun()) {
       table.retain(rows.keySet());
@@ -340,7 +342,6 @@ final class RecentWriteExecutor {
     return report;
   }
 
-
   /**
    * Finds clients that changed their backend on this host while the change could not be replicated.
    * Restoring their old entry would send them back.
@@ -407,26 +408,21 @@ final class RecentWriteExecutor {
           "write",
           () -> planned.address() + ": " + describeWhyEntryNeedsWrite(planned, clockReference));
     }
-    plan.obsoleteRowsToRemove()
-        .forEach(
-            address ->
-                tally.planned(
-                    "remove",
-                    () ->
-                        address
-                            + ": ssyncd wrote this entry earlier, but it has since expired, been"
-                            + " deleted, or moved to another backend"));
-    plan.rowsToEvict()
-        .forEach(
-            address ->
-                tally.planned(
-                    "remove",
-                    () -> address + ": the table is full, and newer entries need the space"));
-    plan.localOnlyRowsToKeep()
-        .forEach(
-            address ->
-                tally.planned(
-                    "leave", () -> address + ": the entry is not in the replicated state"));
+    reportPlannedRows(
+        "remove",
+        plan.obsoleteRowsToRemove(),
+        "ssyncd wrote this entry earlier, but it has since expired, been deleted, or moved to"
+            + " another backend",
+        tally);
+    reportPlannedRows(
+        "remove", plan.rowsToEvict(), "the table is full, and newer entries need the space", tally);
+    reportPlannedRows(
+        "leave", plan.localOnlyRowsToKeep(), "the entry is not in the replicated state", tally);
+  }
+
+  private static void reportPlannedRows(
+      String action, List<RecentAddress> rows, String why, ScopeReport.Tally tally) {
+    rows.forEach(address -> tally.planned(action, () -> address + ": " + why));
   }
 
   private static String describeWhyEntryNeedsWrite(
