@@ -152,6 +152,7 @@ final class TlsCommand implements Callable<Integer> {
   }
 
   /** A subcommand that issues certificates, and reports an I/O error with an exit code. */
+  @Command
   private abstract static class IssuingSubcommand implements Callable<Integer> {
     @Spec private CommandSpec spec = CommandSpec.create();
 
