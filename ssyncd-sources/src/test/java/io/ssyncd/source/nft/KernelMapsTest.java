@@ -111,7 +111,7 @@ class KernelMapsTest {
             bytes(map.key(), key[1]),
             data[1].isEmpty() ? Bytes.EMPTY : bytes(map.data(), data[1]),
             10 * MINUTE,
-            System.currentTimeMillis() + 5 * MINUTE);
+            System.currentTimeMillis() + 5 * MINUTE - 1000);
     assertThat(maps.write(map, List.of(), List.of(element))).isEmpty();
     String shown = namespace.run("nft", "-p", "get element " + name + " { " + key[1] + " }");
     assertThat(shown)
