@@ -17,7 +17,7 @@ import io.ssyncd.session.internal.KeyName;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.Test;
 
-class PurgeHandlerTest {
+class DeletionHandlersTest {
   private static final long NOW_MS = 1_000_000;
   private static final HttpSession KEY = http("f1", "abc", NOW_MS - 10_000);
   private static final HttpSession BY_ADDRESS = http("f2", "192.0.2.7", NOW_MS - 5_000);
