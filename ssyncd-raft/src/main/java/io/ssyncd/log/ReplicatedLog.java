@@ -369,6 +369,16 @@ public interface ReplicatedLog extends AutoCloseable {
   CompletableFuture<byte[]> ask(String member, byte[] request);
 
   /**
+   * Sends a one-way message to another member's {@link Questions#receive}. It bypasses the Raft log
+   * and needs no quorum. Messages to one member keep their order, but are dropped while that member
+   * is unreachable or does not keep up. The default implementation drops them all. Never blocks.
+   *
+   * @param message at most {@link #MAX_TALK_BYTES}
+   * @hidden
+   */
+  default void send(String member, byte[] message) {}
+
+  /**
    * Registers the handler for requests that other members send with {@link #ask}. Requests are
    * rejected until a handler is registered.
    *
@@ -398,6 +408,13 @@ public interface ReplicatedLog extends AutoCloseable {
      *     text
      */
     CompletableFuture<byte[]> answer(String from, byte[] request);
+
+    /**
+     * Handles a message from {@link ReplicatedLog#send}, on the network thread.
+     *
+     * @hidden
+     */
+    default void receive(String from, byte[] message) {}
   }
 
   /**

@@ -266,6 +266,18 @@ public final class LoopbackLog implements ReplicatedLog {
   }
 
   @Override
+  public void send(String member, byte[] message) {
+    LoopbackLog other =
+        member.equals(name) || !cluster.isMember(member)
+            ? null
+            : cluster.reachableLog(name, member);
+    Questions by = other == null ? null : other.questions;
+    if (!stopped && by != null) {
+      by.receive(name, message.clone());
+    }
+  }
+
+  @Override
   public void answer(Questions by) {
     questions = by;
   }

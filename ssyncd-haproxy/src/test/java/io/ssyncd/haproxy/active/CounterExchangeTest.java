@@ -123,6 +123,11 @@ class CounterExchangeTest {
     }
 
     @Override
+    public void send(String member, byte[] message) {
+      throw new AssertionError("unexpected one-way message");
+    }
+
+    @Override
     public CompletableFuture<byte[]> request(String member, byte[] request) {
       int chance = random.nextInt(100);
       byte[] response =

@@ -160,6 +160,11 @@ class ReleasedActiveActiveTest {
     }
 
     @Override
+    public void send(String member, byte[] message) {
+      throw new AssertionError("unexpected one-way message");
+    }
+
+    @Override
     public CompletableFuture<byte[]> request(String member, byte[] request) {
       requests.add(request);
       return CompletableFuture.completedFuture(ByteBuffer.allocate(Long.BYTES).putLong(1).array());

@@ -569,6 +569,26 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Override
+  public boolean hasWholeReplica() {
+    return true;
+  }
+
+  @Override
+  public boolean isUpgraded() {
+    return true;
+  }
+
+  @Override
+  public boolean writesAtOnce() {
+    return true;
+  }
+
+  @Override
+  public boolean isOvertaken(SessionKey key, long basis) {
+    return false;
+  }
+
+  @Override
   public boolean isBeingErased(SessionKey key) {
     return erasing;
   }

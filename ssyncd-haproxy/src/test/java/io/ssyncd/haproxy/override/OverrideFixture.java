@@ -168,6 +168,26 @@ abstract class OverrideFixture {
     }
 
     @Override
+    public boolean hasWholeReplica() {
+      return true;
+    }
+
+    @Override
+    public boolean isUpgraded() {
+      return true;
+    }
+
+    @Override
+    public boolean writesAtOnce() {
+      return true;
+    }
+
+    @Override
+    public boolean isOvertaken(SessionKey key, long basis) {
+      return false;
+    }
+
+    @Override
     public boolean isBeingErased(SessionKey key) {
       return false;
     }

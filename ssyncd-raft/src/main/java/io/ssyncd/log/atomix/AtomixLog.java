@@ -603,6 +603,17 @@ public final class AtomixLog implements ReplicatedLog {
    * @hidden
    */
   @Override
+  public void send(String other, byte[] message) {
+    LocalRaftMember member = runningMember();
+    if (member != null && member.isMember(other)) {
+      member.directRequests.send(other, message);
+    }
+  }
+
+  /**
+   * @hidden
+   */
+  @Override
   public void answer(Questions handler) {
     requestHandler = handler;
     LocalRaftMember member = runningMember();

@@ -39,7 +39,7 @@ public final class LocalReplica {
   private final MemberRuntime runtime;
   private final NodeLoop loop;
   private final ReplicaFreshness freshness;
-  private boolean logWasRead;
+  private volatile boolean logWasRead;
   private volatile long barrierIndex = Long.MAX_VALUE;
   private final AtomicLong firstOwnEntryIndex = new AtomicLong(Long.MAX_VALUE);
 
@@ -127,11 +127,12 @@ public final class LocalReplica {
     }
     SessionTable loaded = SessionTable.omittingServices(serviceCodes);
     raft.replayStoredEntries(loaded);
+    boolean isAhead = !isObsolete(loaded);
+    copy.set(isAhead ? loaded : null);
     logWasRead = true;
-    if (isObsolete(loaded)) {
+    if (!isAhead) {
       return false;
     }
-    copy.set(loaded);
     log.info(
         "This member has had no quorum since it started. It read {} records from its own Raft log,"
             + " up to entry {}.",
@@ -142,8 +143,9 @@ public final class LocalReplica {
 
   /**
    * Returns whether {@link #lastKnown} has all entries that this member had stored at its start.
+   * Never blocks.
    */
-  public synchronized boolean isComplete() {
+  public boolean isComplete() {
     return logWasRead || isCaughtUp() || raft.replicaState() == ReplicaState.CUT_OFF;
   }
 

@@ -7,9 +7,12 @@ import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Kind;
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -18,20 +21,28 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries requests between the {@link ClusterAwareEndpoint}s of different members. A request is
- * {@code 126 | kind's code u8 | payload}. Thread-safe.
+ * Carries requests and one-way messages between the {@link ClusterAwareEndpoint}s of different
+ * members. Each is {@code 126 | kind's code u8 | payload}. Thread-safe.
  */
-public final class EndpointRequestRouter {
+public final class EndpointRequestRouter implements ReplicatedLog.Questions {
   private static final int HEADER_BYTES = 2;
+
+  /** Short against the time after which a silent member counts as unreachable. */
+  private static final long REACHABLE_CACHE_NANOS = Duration.ofMillis(100).toNanos();
+
+  private record Reachable(Set<String> names, long atNanos) {}
 
   private final String self;
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
+  private final MemberRuntime runtime;
+  private volatile @Nullable Reachable reachable;
 
   public EndpointRequestRouter(MemberContext context, LocalFeedRegistry feeds) {
     this.self = context.name();
     this.raft = context.raft();
     this.feeds = feeds;
+    this.runtime = context.runtime();
   }
 
   /** Gives a newly opened endpoint access to the other members, if it needs that. */
@@ -45,13 +56,25 @@ public final class EndpointRequestRouter {
   }
 
   /** Handles {@link MemberRequest#CALL_ENDPOINT}. */
+  @Override
   public CompletableFuture<byte[]> answer(String member, byte[] request) {
     byte[] payload = Arrays.copyOfRange(request, HEADER_BYTES, request.length);
-    ClusterAwareEndpoint endpoint =
-        Kind.isCode(request[1]) ? feeds.clusterAwareEndpoint(Kind.ofCode(request[1])) : null;
+    ClusterAwareEndpoint endpoint = addresseeOf(request);
     return endpoint == null
         ? CompletableFuture.completedFuture(new byte[0])
         : endpoint.respondAsync(member, payload);
+  }
+
+  @Override
+  public void receive(String member, byte[] message) {
+    ClusterAwareEndpoint endpoint = addresseeOf(message);
+    if (endpoint != null) {
+      endpoint.receive(member, Arrays.copyOfRange(message, HEADER_BYTES, message.length));
+    }
+  }
+
+  private @Nullable ClusterAwareEndpoint addresseeOf(byte[] request) {
+    return Kind.isCode(request[1]) ? feeds.clusterAwareEndpoint(Kind.ofCode(request[1])) : null;
   }
 
   private final class Peers implements PeerEndpoints {
@@ -63,7 +86,14 @@ public final class EndpointRequestRouter {
 
     @Override
     public Set<String> reachableBalancers() {
-      return otherBalancers(LogMember::reachable);
+      long now = runtime.nanoTime();
+      Reachable known = reachable;
+      if (known == null || now - known.atNanos() >= REACHABLE_CACHE_NANOS) {
+        known =
+            new Reachable(Collections.unmodifiableSet(otherBalancers(LogMember::reachable)), now);
+        reachable = known;
+      }
+      return known.names();
     }
 
     @Override
@@ -98,14 +128,20 @@ public final class EndpointRequestRouter {
 
     @Override
     public CompletableFuture<byte[]> request(String member, byte[] request) {
-      ByteBuffer bytes = ByteBuffer.allocate(HEADER_BYTES + request.length);
-      return raft.ask(
-          member,
-          bytes
-              .put(MemberRequest.CALL_ENDPOINT.tag())
-              .put((byte) kind.code())
-              .put(request)
-              .array());
+      return raft.ask(member, withHeader(request));
+    }
+
+    @Override
+    public void send(String member, byte[] message) {
+      raft.send(member, withHeader(message));
+    }
+
+    private byte[] withHeader(byte[] payload) {
+      return ByteBuffer.allocate(HEADER_BYTES + payload.length)
+          .put(MemberRequest.CALL_ENDPOINT.tag())
+          .put((byte) kind.code())
+          .put(payload)
+          .array();
     }
   }
 }

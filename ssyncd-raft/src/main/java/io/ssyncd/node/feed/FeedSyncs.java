@@ -423,8 +423,12 @@ public final class FeedSyncs implements TableListener {
   }
 
   public boolean writesAnyFeedOnCommit() {
-    return Lists.any(
-        syncs, each -> keeps(each.local()) && pause(each.local().feed().kind()).isZero());
+    return Lists.any(syncs, each -> writesOnCommit(each.local()));
+  }
+
+  /** Returns whether a feed has standby sync without a pause. Thread-safe. */
+  public boolean writesOnCommit(LocalFeed local) {
+    return keeps(local) && pause(local.feed().kind()).isZero();
   }
 
   /** Returns whether a feed's writes wait for an interval or the CPU budget. */

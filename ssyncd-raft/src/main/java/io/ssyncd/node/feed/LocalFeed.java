@@ -86,6 +86,7 @@ public final class LocalFeed {
   private final GracePeriod connecting = new GracePeriod(CONNECT_GRACE);
   private volatile boolean ingesting;
   private volatile long erasedIndex;
+  private volatile boolean executesDeletions;
   private volatile Set<SessionKey> unerasedKeys = Set.of();
 
   /**
@@ -341,6 +342,12 @@ public final class LocalFeed {
   public void setErasedIndex(long index, Set<SessionKey> failed) {
     unerasedKeys = failed;
     erasedIndex = index;
+    executesDeletions = true;
+  }
+
+  /** Returns false until the replay of the log has ended, which needs a quorum. */
+  public boolean executesDeletions() {
+    return executesDeletions;
   }
 
   /** Returns whether the proxy may still have a purged or cleared version of the key's record. */

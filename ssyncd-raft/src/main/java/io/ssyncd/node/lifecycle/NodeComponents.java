@@ -30,6 +30,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.slf4j.Logger;
@@ -135,8 +136,18 @@ public final class NodeComponents {
       throw new IllegalStateException("only these requests have a handler: " + handlers.keySet());
     }
     raft.answer(
-        (from, request) ->
-            Objects.requireNonNull(handlers.get(MemberRequest.of(request))).answer(from, request));
+        new ReplicatedLog.Questions() {
+          @Override
+          public CompletableFuture<byte[]> answer(String from, byte[] request) {
+            return Objects.requireNonNull(handlers.get(MemberRequest.of(request)))
+                .answer(from, request);
+          }
+
+          @Override
+          public void receive(String from, byte[] message) {
+            Objects.requireNonNull(handlers.get(MemberRequest.of(message))).receive(from, message);
+          }
+        });
     cluster.start();
     leadership.tick();
     health.startTrackFile();

@@ -3,10 +3,12 @@ package io.ssyncd.node.merge;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.entry.BatchBuilder;
 import io.ssyncd.log.entry.MalformedEntryException;
+import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.cluster.Cluster;
+import io.ssyncd.node.feed.FeedSyncs;
 import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.ProposalQueue;
@@ -52,6 +54,12 @@ public final class ProposalRouter {
   private final BooleanSupplier mayExchangeRecords;
   private final LocalFeedRegistry feeds;
   private final ProposalQueue queue;
+  private final FeedSyncs syncs;
+
+  /** The previous daemon had executed the purges and clears up to this index. */
+  private final long savedConfirmedIndex;
+
+  private volatile boolean upgraded;
 
   /** The leader to which each unanswered request was sent. */
   private final Map<CompletableFuture<Boolean>, String> inFlight = new ConcurrentHashMap<>();
@@ -64,6 +72,7 @@ public final class ProposalRouter {
       Cluster cluster,
       BooleanSupplier mayExchangeRecords,
       LocalFeedRegistry feeds,
+      FeedSyncs syncs,
       ProposalQueue queue) {
     this.self = context.name();
     this.raft = context.raft();
@@ -74,6 +83,8 @@ public final class ProposalRouter {
     this.mayExchangeRecords = mayExchangeRecords;
     this.feeds = feeds;
     this.queue = queue;
+    this.syncs = syncs;
+    this.savedConfirmedIndex = context.directory().readConfirmedIndex();
   }
 
   public void onOpened(LocalFeed local) {
@@ -152,12 +163,53 @@ public final class ProposalRouter {
 
     @Override
     public long basis() {
-      return local.erasedIndex();
+      if (local.executesDeletions()) {
+        return local.erasedIndex();
+      }
+      // Every balancer has confirmed the forgotten ones, even if this one has not saved that.
+      SessionTable known = cluster.replica().lastKnown();
+      return Math.max(
+          Math.min(savedConfirmedIndex, known.lastDeletionIndex()), known.forgottenIndex());
     }
 
     @Override
     public boolean isBeingErased(SessionKey key) {
-      return local.isBeingErased(key, table);
+      return local.executesDeletions()
+          ? local.isBeingErased(key, table)
+          : hasTombstone(key, basis());
+    }
+
+    /** Checks the tombstones first, so that it cannot miss one that is forgotten meanwhile. */
+    @Override
+    public boolean isOvertaken(SessionKey key, long basis) {
+      return hasTombstone(key, basis)
+          || basis < cluster.replica().lastKnown().forgottenIndex()
+          || basis < table.forgottenIndex();
+    }
+
+    /** A new leader's entries can differ from those at the end of the last known replica. */
+    private boolean hasTombstone(SessionKey key, long basis) {
+      return cluster.replica().lastKnown().isOvertaken(key, basis) || table.isOvertaken(key, basis);
+    }
+
+    @Override
+    public boolean hasWholeReplica() {
+      return cluster.replica().isComplete();
+    }
+
+    @Override
+    public boolean isUpgraded() {
+      if (!upgraded
+          && ProtocolLevel.ofCluster(cluster.replica().lastKnown().forms())
+              == ProtocolLevel.CURRENT) {
+        upgraded = true;
+      }
+      return upgraded;
+    }
+
+    @Override
+    public boolean writesAtOnce() {
+      return syncs.writesOnCommit(local);
     }
 
     @Override

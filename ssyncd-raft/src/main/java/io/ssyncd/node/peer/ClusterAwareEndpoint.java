@@ -22,6 +22,9 @@ public interface ClusterAwareEndpoint extends Endpoint {
     return CompletableFuture.completedFuture(respond(member, request));
   }
 
+  /** Receives a member's {@link PeerEndpoints#send}, on the network thread. Never blocks. */
+  default void receive(String member, byte[] message) {}
+
   /** Returns how many records the cluster may keep of a table. Never blocks. */
   default TableCapacity capacity(Scope table) {
     return TableCapacity.UNKNOWN;

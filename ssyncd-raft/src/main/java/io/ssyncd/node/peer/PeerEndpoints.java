@@ -10,7 +10,10 @@ import org.jspecify.annotations.Nullable;
 public interface PeerEndpoints {
   int MAX_REQUEST_BYTES = ReplicatedLog.MAX_TALK_BYTES - 2;
 
-  /** Returns the other members that are reachable and are not witnesses. */
+  /**
+   * Returns the other members that are reachable and are not witnesses. Cheap, and up to 100 ms
+   * old.
+   */
   Set<String> reachableBalancers();
 
   /** Returns the other members that are not witnesses, whether or not they are reachable. */
@@ -34,4 +37,13 @@ public interface PeerEndpoints {
    * that member does not replicate the record kind. The future fails if the member times out.
    */
   CompletableFuture<byte[]> request(String member, byte[] request);
+
+  /**
+   * Sends a one-way message to a member's {@link ClusterAwareEndpoint#receive}. It needs no quorum.
+   * Messages to one member keep their order, but are dropped while that member is unreachable or
+   * does not keep up. The calling thread writes up to about 8,000 bytes to the socket itself.
+   *
+   * @param message at most {@link #MAX_REQUEST_BYTES}; the caller may reuse the array
+   */
+  void send(String member, byte[] message);
 }

@@ -34,6 +34,21 @@ public interface ProposalChannel {
    */
   boolean loadLastKnownState() throws InterruptedException;
 
+  /**
+   * Returns whether {@link #state} includes everything that this member had stored at its start,
+   * because it has caught up or has loaded its own log.
+   */
+  boolean hasWholeReplica();
+
+  /**
+   * Returns whether the cluster has adopted this release's protocol level, according to the last
+   * known replica. Once true, it stays true.
+   */
+  boolean isUpgraded();
+
+  /** Returns whether standby sync is on for this endpoint, and has no configured pause. */
+  boolean writesAtOnce();
+
   boolean isLeader();
 
   /** Returns this member's name. */
@@ -50,6 +65,12 @@ public interface ProposalChannel {
 
   /** Returns whether the key is purged or cleared, but this endpoint has not erased it yet. */
   boolean isBeingErased(SessionKey key);
+
+  /**
+   * Returns whether this member knows of a purge or a clear of the key after another member's
+   * {@link #basis}. A forgotten purge or clear counts for every key.
+   */
+  boolean isOvertaken(SessionKey key, long basis);
 
   /**
    * Passes proposals to the leader's {@link ProposingEndpoint#decide}, in order.

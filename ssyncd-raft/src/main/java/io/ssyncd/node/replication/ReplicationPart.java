@@ -114,7 +114,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
         new RecordMergeCoordinator(context, cluster, this::mayExchangeRecords, promotion::ingest);
     proposals =
         new ProposalRouter(
-            context, cluster, this::mayExchangeRecords, feeds, promotion.proposalQueue());
+            context, cluster, this::mayExchangeRecords, feeds, syncs, promotion.proposalQueue());
     endpointRequests = new EndpointRequestRouter(context, feeds);
     followerTraffic = new FollowerTrafficDetector(runtime);
     warnings.addAll(Section.FEEDS, feeds::warnings);
@@ -188,7 +188,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
     context.table().onApplied(merge);
     handlers.put(MemberRequest.READ_TIME, timeKeeper::answer);
     handlers.put(MemberRequest.PROPOSE_RECORDS, proposals::answer);
-    handlers.put(MemberRequest.CALL_ENDPOINT, endpointRequests::answer);
+    handlers.put(MemberRequest.CALL_ENDPOINT, endpointRequests);
     handlers.put(MemberRequest.FORWARD_RECORDS, merge::answer);
   }
 

@@ -50,6 +50,9 @@ final class MemberLog implements ReplicatedLog {
     long describedAheadMs;
 
     byte @Nullable [] notice;
+
+    /** When the last one-way message to this member arrives. */
+    long lastArrivalNanos;
   }
 
   /** A proposal, or a read barrier if it has no bytes. */
@@ -415,6 +418,29 @@ final class MemberLog implements ReplicatedLog {
                         });
                   }
                 });
+  }
+
+  @Override
+  public void send(String member, byte[] message) {
+    Host target = site.host(member);
+    if (!isOpen()
+        || target.equals(host)
+        || target.process == null
+        || !site.isConnected(host, target)) {
+      return;
+    }
+    MemberLog receiver = target.log;
+    byte[] copy = message.clone();
+    Peer peer = peers[target.index];
+    long now = site.nanos();
+    peer.lastArrivalNanos = Math.max(peer.lastArrivalNanos + 1, now + site.latency().toNanos());
+    target.process.after(
+        Duration.ofNanos(peer.lastArrivalNanos - now),
+        () -> {
+          if (receiver.isOpen() && receiver.handler != null) {
+            receiver.handler.receive(host.name, copy);
+          }
+        });
   }
 
   @Override

@@ -320,6 +320,11 @@ class NftlbBackendsTest {
     }
 
     @Override
+    public void send(String member, byte[] message) {
+      throw new AssertionError("unexpected one-way message");
+    }
+
+    @Override
     public CompletableFuture<byte[]> request(String member, byte[] request) {
       return responder.apply(request);
     }

@@ -96,6 +96,10 @@ final class FrameChannel extends NioSocketChannel {
     return super.isWritable() && queuedBytes.get() <= config().getWriteBufferHighWaterMark();
   }
 
+  int queuedBytes() {
+    return queuedBytes.get();
+  }
+
   /** The outbound buffer also holds Netty's own TLS records. */
   private boolean hasNothingQueued() {
     ChannelOutboundBuffer unsent = unsafe().outboundBuffer();

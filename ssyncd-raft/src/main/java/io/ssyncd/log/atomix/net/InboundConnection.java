@@ -31,6 +31,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
   private static final long HANDSHAKE_TIMEOUT_MILLIS = 3000;
 
   private final Transport transport;
+  private final long number;
   private final TransportIdentity identity;
   private final MemberAddressBook addressBook;
   private final NetworkFaultInjector partitionFilter;
@@ -53,6 +54,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       Callers.@Nullable Call call,
       @Nullable HandshakeResponse deferredRejection) {
     this.transport = transport;
+    this.number = transport.lastInboundNumber.incrementAndGet();
     this.identity = transport.identity;
     this.addressBook = transport.addressBook;
     this.partitionFilter = transport.partitionFilter;
@@ -353,6 +355,14 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
 
   private void dispatchRequest(ChannelHandlerContext context, String peer, TransportFrame frame) {
     TransportRequestHandler handler = transport.findHandler(frame.subject());
+    if (frame.id() == TransportFrame.ONE_WAY) {
+      // A late message on a replaced connection would arrive out of order.
+      if (handler != null
+          && transport.oneWayInboundNumbers.merge(peer, number, Math::max) == number) {
+        dispatchOneWay(context, peer, frame, handler);
+      }
+      return;
+    }
     if (handler == null) {
       sendResponse(context.channel(), peer, TransportFrame.noHandlerResponse(frame.id()));
       return;
@@ -379,6 +389,20 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
                         ? TransportFrame.response(frame.id(), bytes)
                         : TransportFrame.errorResponse(
                             frame.id(), FailureCause.messageOf(FailureCause.unwrap(error)))));
+  }
+
+  private void dispatchOneWay(
+      ChannelHandlerContext context,
+      String peer,
+      TransportFrame frame,
+      TransportRequestHandler handler) {
+    try {
+      var unused = handler.handle(peer, frame.payload());
+    } catch (RuntimeException e) {
+      rejectedPeerLog.warnOfFailedConnection(
+          context.channel(),
+          "cannot handle the " + frame.subject() + " message from " + peer + ": " + e);
+    }
   }
 
   private void sendResponse(Channel channel, String requesterName, TransportFrame frame) {

@@ -44,6 +44,9 @@ final class OutboundConnection {
   /** The maximum number of outstanding requests to one member. */
   static final int MAX_PENDING = 1024;
 
+  /** One-way messages are dropped beyond this backlog, which leaves room for Raft's requests. */
+  static final int MAX_ONE_WAY_BACKLOG_BYTES = 1024 * 1024;
+
   /** The minimum time between two connection attempts. */
   private static final long RECONNECT_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
@@ -162,6 +165,22 @@ final class OutboundConnection {
       sendRequestIfNotYetSent(open, request);
     }
     return request.response();
+  }
+
+  /** Opens no connection, because the probes do that. */
+  void sendOneWay(String subject, byte[] payload) {
+    FrameChannel open;
+    synchronized (lock) {
+      open = ready ? (FrameChannel) channel : null;
+    }
+    if (open == null || !partitionFilter.allowsMessage(identity.self(), peerName)) {
+      return;
+    }
+    if (open.queuedBytes() > MAX_ONE_WAY_BACKLOG_BYTES) {
+      counters.droppedMessages.increment();
+    } else {
+      open.send(TransportFrame.request(TransportFrame.ONE_WAY, transport.toWire(subject), payload));
+    }
   }
 
   /** Fails a request if it is still pending. */

@@ -33,6 +33,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -68,6 +69,12 @@ public final class Transport {
   final @Nullable Tls tls;
   final @Nullable SharedKey key;
   volatile @Nullable JoinService joinService;
+
+  /** Numbers the inbound connections. */
+  final AtomicLong lastInboundNumber = new AtomicLong();
+
+  /** By member, the newest inbound connection that has carried a one-way request. */
+  final Map<String, Long> oneWayInboundNumbers = new ConcurrentHashMap<>();
 
   private final Map<String, TransportRequestHandler> handlers = new ConcurrentHashMap<>();
   private final Map<String, OutboundConnection> outgoing = new ConcurrentHashMap<>();
@@ -461,6 +468,17 @@ public final class Transport {
               member + " is not one of the other members of this cluster"));
     }
     return to.sendRequest(subject, payload, timeout);
+  }
+
+  /**
+   * Sends a request that gets no response. It is dropped if the member is not connected or does not
+   * keep up. Such requests arrive in order, and must fit into a frame.
+   */
+  public void sendOneWay(String member, String subject, byte[] payload) {
+    OutboundConnection to = outgoing.get(member);
+    if (to != null) {
+      to.sendOneWay(subject, payload);
+    }
   }
 
   /** Returns the addresses of the hosts that are not members, but keep connecting like one. */

@@ -29,6 +29,11 @@ record TransportFrame(byte frameType, long id, String subject, byte[] payload) {
   static final byte FAILED = 4;
 
   /**
+   * The ID of a request that gets no response. Release 1.3.0 responds, which the sender ignores.
+   */
+  static final long ONE_WAY = 0;
+
+  /**
    * The maximum frame size without the length field. It must be large enough for an Atomix append
    * request, which can exceed its 32 KiB batch size by one whole entry.
    */

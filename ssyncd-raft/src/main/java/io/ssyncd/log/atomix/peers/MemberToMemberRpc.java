@@ -3,6 +3,7 @@ package io.ssyncd.log.atomix.peers;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.atomix.net.Transport;
+import io.ssyncd.log.atomix.net.TransportRequestHandler;
 import io.ssyncd.log.concurrent.FailureCause;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -13,6 +14,9 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class MemberToMemberRpc {
   private static final String SUBJECT = "ssyncd-talk";
+  private static final String MESSAGE_SUBJECT = "ssyncd-message";
+  private static final CompletableFuture<byte[]> NO_RESPONSE =
+      CompletableFuture.completedFuture(new byte[0]);
   private static final Duration REQUEST_TIMEOUT = Duration.ofSeconds(10);
 
   private final Transport transport;
@@ -23,6 +27,21 @@ public final class MemberToMemberRpc {
 
   /** Starts passing direct requests from other members to the handler. */
   public void registerHandler(ReplicatedLog.Questions handler) {
+    transport.registerHandler(
+        MESSAGE_SUBJECT,
+        new TransportRequestHandler() {
+          @Override
+          public CompletableFuture<byte[]> handle(String from, byte[] message) {
+            requireWithinMessageSizeLimit("the message", message);
+            handler.receive(from, message);
+            return NO_RESPONSE;
+          }
+
+          @Override
+          public CompletableFuture<byte[]> handleOvertaken(String from, byte[] message) {
+            return NO_RESPONSE;
+          }
+        });
     transport.registerHandler(
         SUBJECT,
         (from, request) -> {
@@ -35,6 +54,11 @@ public final class MemberToMemberRpc {
                     return response;
                   });
         });
+  }
+
+  public void send(String member, byte[] message) {
+    requireWithinMessageSizeLimit("the message", message);
+    transport.sendOneWay(member, MESSAGE_SUBJECT, message);
   }
 
   public CompletableFuture<byte[]> sendRequest(String member, byte[] request) {
