@@ -5,6 +5,8 @@ import static io.ssyncd.haproxy.peers.TestEntries.SCOPE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.ssyncd.node.peer.SyncedReplica;
+import java.util.Optional;
 import io.ssyncd.haproxy.active.ConflictResolver;
 import io.ssyncd.haproxy.active.StickChange;
 import io.ssyncd.haproxy.admin.AdminAddress;
@@ -589,7 +591,18 @@ class ConflictResolverTest implements HaproxyLink.Listener, ProposalChannel {
   }
 
   @Override
-  public boolean isBeingErased(SessionKey key) {
+  public void markSynced(long index, Bytes note) {}
+
+@Override
+public CompletableFuture<Optional<SyncedReplica>> previouslySynced() {
+return CompletableFuture.completedFuture(Optional.empty());
+}
+
+@Override
+public void releaseSynced() {}
+
+@Override
+public boolean isBeingErased(SessionKey key) {
     return erasing;
   }
 

@@ -3,6 +3,9 @@ package io.ssyncd.haproxy.override;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import io.ssyncd.node.peer.SyncedReplica;
+import java.util.Optional;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.haproxy.admin.AdminAddress;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.Connector;
@@ -188,7 +191,18 @@ abstract class OverrideFixture {
     }
 
     @Override
-    public boolean isBeingErased(SessionKey key) {
+    public void markSynced(long index, Bytes note) {}
+
+@Override
+public CompletableFuture<Optional<SyncedReplica>> previouslySynced() {
+return CompletableFuture.completedFuture(Optional.empty());
+}
+
+@Override
+public void releaseSynced() {}
+
+@Override
+public boolean isBeingErased(SessionKey key) {
       return false;
     }
 

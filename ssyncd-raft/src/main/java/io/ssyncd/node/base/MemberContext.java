@@ -45,7 +45,7 @@ public record MemberContext(
    * @param keepalivedChecker waits for keepalived's dump
    * @param trackFileWriter writes keepalived's track file
    * @param faults samples the warnings for the other members, and runs checks that may block
-   * @param persistence writes to disk the time at which the local replica was last up to date
+   * @param persistence writes the small files that tell the next daemon how far this one came
    */
   public record Loops(
       NodeLoop node,

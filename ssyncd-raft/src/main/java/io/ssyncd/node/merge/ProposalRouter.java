@@ -7,6 +7,7 @@ import io.ssyncd.log.format.ProtocolLevel;
 import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.base.SyncedReplicas;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.FeedSyncs;
 import io.ssyncd.node.feed.LocalFeed;
@@ -14,7 +15,9 @@ import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.ingest.ProposalQueue;
 import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.peer.ProposingEndpoint;
+import io.ssyncd.node.peer.SyncedReplica;
 import io.ssyncd.node.time.ClusterTime;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
@@ -25,6 +28,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -55,6 +59,7 @@ public final class ProposalRouter {
   private final LocalFeedRegistry feeds;
   private final ProposalQueue queue;
   private final FeedSyncs syncs;
+  private final SyncedReplicas synced;
 
   /** The previous daemon had executed the purges and clears up to this index. */
   private final long savedConfirmedIndex;
@@ -73,6 +78,7 @@ public final class ProposalRouter {
       BooleanSupplier mayExchangeRecords,
       LocalFeedRegistry feeds,
       FeedSyncs syncs,
+      SyncedReplicas synced,
       ProposalQueue queue) {
     this.self = context.name();
     this.raft = context.raft();
@@ -84,6 +90,7 @@ public final class ProposalRouter {
     this.feeds = feeds;
     this.queue = queue;
     this.syncs = syncs;
+    this.synced = synced;
     this.savedConfirmedIndex = context.directory().readConfirmedIndex();
   }
 
@@ -210,6 +217,31 @@ public final class ProposalRouter {
     @Override
     public boolean writesAtOnce() {
       return syncs.writesOnCommit(local);
+    }
+
+    @Override
+    public void markSynced(long index, Bytes note) {
+      if (note.length() > MAX_NOTE_BYTES) {
+        throw new IllegalArgumentException(
+            "the note has " + note.length() + " bytes, but the limit is " + MAX_NOTE_BYTES);
+      }
+      synced.mark(local.feed().kind(), index, note);
+    }
+
+    @Override
+    public CompletableFuture<Optional<SyncedReplica>> previouslySynced() {
+      return synced
+          .whenRecovered(local.feed().kind())
+          .thenApply(found -> found.map(this::withLocalTimes));
+    }
+
+    private SyncedReplica withLocalTimes(SyncedReplicas.Recovered found) {
+      return new SyncedReplica(time.lastKnownForEndpoints(found::records), found.note());
+    }
+
+    @Override
+    public void releaseSynced() {
+      synced.release(local.feed().kind());
     }
 
     @Override

@@ -1,9 +1,11 @@
 package io.ssyncd.node.peer;
 
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
@@ -17,6 +19,9 @@ public interface ProposalChannel {
 
   /** The limit of the keys and values of one request, excluding its last record. */
   int MAX_BYTES = 64 * 1024;
+
+  /** The limit of the note of {@link #markSynced}. */
+  int MAX_NOTE_BYTES = 256;
 
   /** Returns this member's replica, with timestamps converted to this host's clock. */
   TableView state();
@@ -79,4 +84,27 @@ public interface ProposalChannel {
    *     retry, although some proposals may have been committed
    */
   CompletableFuture<Boolean> propose(long basis, List<SessionRecord> proposals);
+
+  /**
+   * Saves for the next daemon that the proxy has all records up to an index. Call at most twice a
+   * second. A failure to save only leaves the previous mark in place.
+   *
+   * <p>Pass the highest true index, and mark again when the applied index has risen, even if no
+   * record has changed. A snapshot after the index can otherwise leave the next daemon no view.
+   *
+   * @param index at most the applied index of {@link #state}. It is lowered to the last entry that
+   *     is known to be committed.
+   * @param note at most {@link #MAX_NOTE_BYTES}
+   */
+  void markSynced(long index, Bytes note);
+
+  /**
+   * Returns this endpoint's records at the last mark of an earlier daemon. It needs no quorum. The
+   * result is empty without a mark, after {@link #releaseSynced}, if the log is not the one that
+   * was marked, or if this member's own snapshot has newer records.
+   */
+  CompletableFuture<Optional<SyncedReplica>> previouslySynced();
+
+  /** Frees the view of {@link #previouslySynced}, which can be as large as the replica. */
+  void releaseSynced();
 }

@@ -10,6 +10,7 @@ import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.base.LeaderTerm;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.base.SyncedReplicas;
 import io.ssyncd.node.clock.ClusterTimeKeeper;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.EndpointRequestRouter;
@@ -32,6 +33,7 @@ import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.VipWatch;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
@@ -59,6 +61,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
   private final TableView localTimeTable;
   private final LeaderPromotion promotion;
   private final FeedSyncs syncs;
+  private final SyncedReplicas synced;
   private final RecordMergeCoordinator merge;
   private final ProposalRouter proposals;
   private final EndpointRequestRouter endpointRequests;
@@ -112,9 +115,21 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
         new LeaderPromotion(context, cluster, limits, feeds, syncs, onPromotionStateChanged);
     merge =
         new RecordMergeCoordinator(context, cluster, this::mayExchangeRecords, promotion::ingest);
+    synced =
+        new SyncedReplicas(
+            config.dataDirectory(),
+            context.table(),
+            context.raft()::identity,
+            context.threads().persistence());
     proposals =
         new ProposalRouter(
-            context, cluster, this::mayExchangeRecords, feeds, syncs, promotion.proposalQueue());
+            context,
+            cluster,
+            this::mayExchangeRecords,
+            feeds,
+            syncs,
+            synced,
+            promotion.proposalQueue());
     endpointRequests = new EndpointRequestRouter(context, feeds);
     followerTraffic = new FollowerTrafficDetector(runtime);
     warnings.addAll(Section.FEEDS, feeds::warnings);
@@ -184,6 +199,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
 
   /** Registers the listeners and request handlers. Call on any thread, before the log starts. */
   public void register(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
+    synced.beforeReplay();
     context.table().onApplied(syncs);
     context.table().onApplied(merge);
     handlers.put(MemberRequest.READ_TIME, timeKeeper::answer);
@@ -194,10 +210,21 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
 
   /** Opens the feeds and catches up with the log. Both this and the callback run on any thread. */
   public void start(Runnable onCaughtUp) {
+    if (synced.afterReplay()) {
+      context.loop().schedule(FEED_REOPEN_INTERVAL, this::releaseUnusedSyncedReplicas);
+    }
     if (!context.config().witness()) {
       context.loop().execute(feeds::reconcileEndpointsWithReplicationState);
       cluster.replica().catchUp(onCaughtUp);
       context.loop().scheduleRepeating(FEED_REOPEN_INTERVAL, feeds::retryFailedOpens);
+    }
+  }
+
+  private void releaseUnusedSyncedReplicas() {
+    for (Kind kind : Kind.values()) {
+      if (feeds.clusterAwareEndpoint(kind) == null) {
+        synced.release(kind);
+      }
     }
   }
 

@@ -214,7 +214,10 @@ public final class PackedMap {
 
   /** Looks up a key whose {@link #hashOf hash} the caller knows. */
   public <T> @Nullable T get(byte[] key, int keyHash, RecordDecoder<T> decoder) {
-    byte[] segment = segments[segmentIndex(keyHash)];
+    return get(segments[segmentIndex(keyHash)], key, keyHash, decoder);
+  }
+
+  static <T> @Nullable T get(byte[] segment, byte[] key, int keyHash, RecordDecoder<T> decoder) {
     int found = PackedSegment.find(segment, keyHash, key, key.length);
     return found < 0
         ? null
@@ -268,17 +271,21 @@ public final class PackedMap {
    */
   public PackedMapView copyOnWriteView() {
     viewGeneration.incrementAndGet();
-    return new PackedMapView(Arrays.copyOf(segments, segmentCount), size);
+    return new PackedMapView(Arrays.copyOf(segments, segmentCount), size, hash);
   }
 
   /**
    * Returns the index of the segment for a key hash (linear hashing). The low bits of the hash give
    * the index. If that segment does not exist yet, one bit fewer is used.
    */
-  private int segmentIndex(int keyHash) {
+  static int segmentIndex(int keyHash, int segmentCount) {
     int half = Integer.highestOneBit(segmentCount);
     int segmentIndex = keyHash & (2 * half - 1);
     return segmentIndex < segmentCount ? segmentIndex : segmentIndex - half;
+  }
+
+  private int segmentIndex(int keyHash) {
+    return segmentIndex(keyHash, segmentCount);
   }
 
   private byte[] copySegmentIfSharedWithView(byte[] segment) {

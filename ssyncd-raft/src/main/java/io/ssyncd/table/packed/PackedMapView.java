@@ -7,17 +7,26 @@ import org.jspecify.annotations.Nullable;
 public final class PackedMapView {
   private final byte[][] segments;
   private final int size;
+  private final PackedMap.KeyHasher hash;
 
   /** The index of the first record of each segment. Computed lazily. */
   private volatile int @Nullable [] segmentStartIndexes;
 
-  PackedMapView(byte[][] segments, int size) {
+  PackedMapView(byte[][] segments, int size, PackedMap.KeyHasher hash) {
+    this.hash = hash;
     this.segments = segments;
     this.size = size;
   }
 
   public int size() {
     return size;
+  }
+
+  /** Returns the decoded record with the given key, or null if there is none. */
+  public <T> @Nullable T get(byte[] key, PackedMap.RecordDecoder<T> decoder) {
+    int keyHash = (int) hash.hash(key, 0, key.length);
+    return PackedMap.get(
+        segments[PackedMap.segmentIndex(keyHash, segments.length)], key, keyHash, decoder);
   }
 
   /** Returns a cursor that is positioned before the first record. */

@@ -3,6 +3,7 @@ package io.ssyncd.table.state;
 import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.log.entry.RecordCodec;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.session.internal.Interner;
 import io.ssyncd.table.packed.PackedMapView;
@@ -56,6 +57,11 @@ final class PackedRecordList extends AbstractList<SessionRecord> implements Used
 
   long sumOfRecordHashes() {
     return hashSum;
+  }
+
+  @Nullable SessionRecord find(SessionKey key) {
+    return records.get(
+        RecordCodec.key(key), (from, at, length) -> decode(scope, from, at, length, null));
   }
 
   PackedMapView.Cursor encodedCursor() {

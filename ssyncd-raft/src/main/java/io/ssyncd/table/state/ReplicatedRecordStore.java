@@ -8,6 +8,7 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import java.nio.ByteBuffer;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.EnumMap;
 import java.util.HashMap;
@@ -139,6 +140,10 @@ final class ReplicatedRecordStore {
   /** Returns a point-in-time view of the records of each farm, table and map. */
   List<PackedRecordList> records() {
     return stores().map(ScopeRecordStore::records).toList();
+  }
+
+  Collection<ScopeRecordStore> stores(Kind kind) {
+    return storesOfKind(kind).values();
   }
 
   Stream<ScopeRecordStore> stores() {

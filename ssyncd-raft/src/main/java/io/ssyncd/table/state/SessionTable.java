@@ -2,6 +2,7 @@ package io.ssyncd.table.state;
 
 import io.ssyncd.log.Outcome;
 import io.ssyncd.log.StateMachine;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.entry.Entry;
 import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.log.entry.MalformedEntryException;
@@ -152,6 +153,7 @@ public final class SessionTable implements TableView, StateMachine {
       throw new IllegalStateException(
           "log entry " + index + " was delivered out of order, after entry " + state.appliedIndex);
     }
+    notifyListeners(listener -> listener.beforeApplying(index));
     Entry decoded = decode(index, bytes);
     Entry entry = decoded == null ? null : state.withoutOvertakenRecords(decoded);
     Outcome outcome;
@@ -329,6 +331,21 @@ public final class SessionTable implements TableView, StateMachine {
           return new TableCopy(
               s.appliedIndex, s.epoch, TableDigest.toHex(s.scopes.sumOfRecordHashes()), records);
         });
+  }
+
+  /** Returns an immutable view of one kind's records, without copying them. */
+  public TableView freeze(Kind kind) {
+    return withReadLock(s -> new FrozenRecords(s, kind));
+  }
+
+  /** Returns the digest of one kind's records, or empty if the applied index is another one. */
+  public OptionalLong digestAt(Kind kind, long index) {
+    return withReadLock(
+        s ->
+            s.appliedIndex == index
+                ? OptionalLong.of(
+                    Lists.sum(s.scopes.stores(kind), ScopeRecordStore::sumOfRecordHashes))
+                : OptionalLong.empty());
   }
 
   /**

@@ -9,6 +9,9 @@ import org.jspecify.annotations.Nullable;
  * a time and in log order. They must return quickly and must not wait for the log.
  */
 public interface TableListener {
+  /** Called before an entry is applied, while the state still reflects all lower indexes. */
+  default void beforeApplying(long index) {}
+
   /**
    * Called after an entry was applied, when its effects are already visible to readers.
    *
