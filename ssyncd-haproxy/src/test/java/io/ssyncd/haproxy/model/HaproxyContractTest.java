@@ -1,5 +1,8 @@
 package io.ssyncd.haproxy.model;
 
+import static io.ssyncd.haproxy.admin.TableCommands.Removal.GONE;
+import static io.ssyncd.haproxy.admin.TableCommands.Removal.IN_USE;
+import static io.ssyncd.haproxy.admin.TableCommands.Removal.REFUSED;
 import static io.ssyncd.haproxy.peers.PeerProtocol.RESYNC_FINISHED;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -10,11 +13,16 @@ import io.ssyncd.haproxy.admin.AdminAddress;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.admin.AdminSocket.PeersSection;
 import io.ssyncd.haproxy.admin.Server;
+import io.ssyncd.haproxy.admin.TableCommands;
 import io.ssyncd.haproxy.model.HaproxyModel.Config;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.PeerSocket;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.Simulator;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
 import io.ssyncd.testkit.HaproxyProcess;
 import java.io.Closeable;
 import java.io.IOException;
@@ -64,6 +72,9 @@ class HaproxyContractTest {
 
     /** Sends a request that a rule tracks and then denies. */
     abstract void track(String cookie) throws IOException;
+
+    /** Starts a request that tracks an entry until the result is closed. */
+    abstract Closeable startTrackedRequest(String cookie) throws IOException;
 
     /** Starts with a request of a client to which the server never responds. */
     abstract void startWithEndlessRequest() throws IOException;
@@ -244,6 +255,61 @@ class HaproxyContractTest {
     }
 
     @Test
+    void clearsSingleKeysInOnePipeline() throws Exception {
+      ScriptedPeer peer = startAndFinishResync(DEFAULT);
+      peer.write("a", "a", 1, Duration.ZERO);
+      peer.write("a; \t<<\\", "b", 2, Duration.ZERO);
+      peer.write("blank", "c", 3, Duration.ZERO);
+      peer.blank("blank");
+      OpaqueKey odd = keyOf("shop", "a; \t<<\\");
+
+      assertThat(command("show table shop key " + TableCommands.keyArgument(odd)))
+          .contains("server_key=b");
+      assertThat(clear(odd, keyOf("/other", "a"), keyOf("shop", "absent"), keyOf("shop", "blank")))
+          .containsExactly(GONE, REFUSED, GONE, GONE);
+      assertThat(peer.read()).containsExactly("read a=a", "finished");
+    }
+
+    @Test
+    void clearingAKeyDropsItsUnsentUpdate() throws Exception {
+      ScriptedPeer peer = startAndFinishResync(DEFAULT);
+      peer.startRead();
+      command("set table shop key x data.gpt0 7");
+
+      assertThat(clear(keyOf("shop", "x"))).containsExactly(GONE);
+      assertThat(peer.confirmRead()).isEmpty();
+    }
+
+    @Test
+    @SuppressWarnings("try")
+    void cannotClearAnEntryUntilItsRequestEnds() throws Exception {
+      startAndFinishResync(DEFAULT);
+      try (Closeable unused = startTrackedRequest("x")) {
+        await(() -> command("show table shop key x").contains(" use=1 "));
+
+        assertThat(clear(keyOf("shop", "x"))).containsExactly(IN_USE);
+        command("clear table shop");
+        assertThat(command("show table")).contains("used:1\n");
+      }
+      await(() -> command("show table shop key x").contains(" use=0 "));
+      assertThat(clear(keyOf("shop", "x"))).containsExactly(GONE);
+      assertThat(command("show table")).contains("used:0\n");
+    }
+
+    @Test
+    @SuppressWarnings("try")
+    void removesAnExpiredEntryWhenItsRequestEnds() throws Exception {
+      ScriptedPeer peer = startAndFinishResync(DEFAULT);
+      try (Closeable unused = startTrackedRequest("x")) {
+        await(() -> command("show table shop key x").contains(" use=1 "));
+        peer.barrier();
+        peer.blank("x");
+        await(() -> command("show table shop key x").contains(" use=1 exp=0 "));
+      }
+      await(() -> command("show table").contains("used:0\n"));
+    }
+
+    @Test
     void keepsUsingAnEntryWhoseLifetimeAPeerHasShortened() throws Exception {
       ScriptedPeer peer = startAndFinishResync(DEFAULT);
       peer.write("x", "b", 2, EXPIRE);
@@ -399,6 +465,14 @@ class HaproxyContractTest {
       }
     }
 
+    private static OpaqueKey keyOf(String table, String cookie) {
+      return new OpaqueKey(new Scope(Kind.HAPROXY, table), Bytes.utf8("\6" + cookie));
+    }
+
+    private List<TableCommands.Removal> clear(OpaqueKey... keys) throws Exception {
+      return TableCommands.clear(admin(), "ssyncd", List.of(keys));
+    }
+
     private void await(Callable<Boolean> condition) throws Exception {
       long deadline = runtime().nanoTime() + TIMEOUT.toNanos();
       while (!condition.call()) {
@@ -454,6 +528,11 @@ class HaproxyContractTest {
     @Override
     void track(String cookie) {
       haproxy.track(cookie);
+    }
+
+    @Override
+    Closeable startTrackedRequest(String cookie) {
+      return haproxy.startTrackedRequest(cookie)::run;
     }
 
     @Override
@@ -519,6 +598,7 @@ class HaproxyContractTest {
               + """
                 acl denied req.cook(DENY) -m found
                 http-request track-sc0 req.cook(SID) if denied
+                http-request wait-for-body time 1m if denied METH_POST
                 http-request return status 403 content-type text/plain string . hdr backend none if denied
               """);
     }
@@ -531,6 +611,19 @@ class HaproxyContractTest {
     @Override
     void track(String cookie) throws IOException {
       assertThat(visit(cookie + "; DENY=1")).isEqualTo("none");
+    }
+
+    @Override
+    Closeable startTrackedRequest(String cookie) throws IOException {
+      SocketChannel client =
+          SocketChannel.open(
+              UnixDomainSocketAddress.of(haproxy.adminSocket().resolveSibling("clients.sock")));
+      client.write(
+          StandardCharsets.US_ASCII.encode(
+              "POST / HTTP/1.0\r\nContent-Length: 1\r\nCookie: SID="
+                  + cookie
+                  + "; DENY=1\r\n\r\n"));
+      return client;
     }
 
     @Override

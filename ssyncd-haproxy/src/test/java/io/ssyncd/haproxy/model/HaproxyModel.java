@@ -162,6 +162,15 @@ final class HaproxyModel {
     current().wakePeer();
   }
 
+  /** Like {@link #track}, but the entry is in use until the returned task ends the request. */
+  Runnable startTrackedRequest(String cookie) {
+    ModelTable table = current().table;
+    ModelTable.Entry entry = table.storeLocal(cookie);
+    entry.trackers++;
+    current().wakePeer();
+    return () -> table.release(entry);
+  }
+
   /** Returns the entry's {@code gpt0}, or 0 if there is no entry. */
   long tagOf(String cookie) {
     ModelTable.Entry entry = current().table.get(cookie);

@@ -18,7 +18,9 @@ import java.util.regex.Pattern;
  * reads. A command that the model does not know fails the test.
  */
 final class ModelAdminSession implements SimulatedSockets.Handler {
-  private static final Pattern CLEAR_KEY = Pattern.compile("clear table " + TABLE + " key (\\S+)");
+  private static final Pattern CLEAR_KEY = Pattern.compile("(?s)clear table (\\S+) key (.+)");
+  private static final Pattern ARGUMENT = Pattern.compile("(?s)(?:[^\\\\ \t;<]|\\\\.)++");
+  private static final Pattern ESCAPE = Pattern.compile("(?s)\\\\(.)");
   private static final String SHOW_KEY = "show table " + TABLE + " key ";
   private static final Pattern SET_TAG =
       Pattern.compile("set table " + TABLE + " key (\\S+) data\\.gpt0 (\\d+)");
@@ -51,8 +53,14 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
   static String run(ModelProcess process, String command) {
     if (command.startsWith(SHOW_KEY)) {
       process.lookups++;
-      ModelTable.Entry entry = process.table.get(command.substring(SHOW_KEY.length()));
+      ModelTable.Entry entry = process.table.get(unquote(command.substring(SHOW_KEY.length())));
       return entry == null ? "" : showEntries(process.table, List.of(entry));
+    }
+    Matcher clearKey = CLEAR_KEY.matcher(command);
+    if (clearKey.matches()) {
+      return clearKey.group(1).equals(TABLE)
+          ? clear(process.table, unquote(clearKey.group(2)))
+          : "No such table\n";
     }
     return switch (command) {
       case "prompt", "set severity-output none", "experimental-mode on" -> "";
@@ -81,18 +89,25 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
     };
   }
 
+  private static String unquote(String argument) {
+    if (!ARGUMENT.matcher(argument).matches()) {
+      throw new AssertionError("HAProxy would not take \"" + argument + "\" for one argument.");
+    }
+    return ESCAPE.matcher(argument).replaceAll("$1");
+  }
+
+  private static String clear(ModelTable table, String key) {
+    ModelTable.Entry entry = table.get(key);
+    return entry == null || table.remove(entry) ? "" : "Entry currently in use, cannot remove\n";
+  }
+
   private static void change(ModelProcess process, String command) {
     ModelTable table = process.table;
-    Matcher clearKey = CLEAR_KEY.matcher(command);
     Matcher setTag = SET_TAG.matcher(command);
     if (command.equals("set var proc.ssyncd_filled int(1)")) {
       process.filled = true;
     } else if (command.equals("clear table " + TABLE)) {
       table.entries().forEach(table::remove);
-    } else if (clearKey.matches()) {
-      table.entries().stream()
-          .filter(entry -> entry.key.equals(clearKey.group(1)))
-          .forEach(table::remove);
     } else if (setTag.matches()) {
       table.storeLocal(setTag.group(1)).tag = Long.parseLong(setTag.group(2));
       process.wakePeer();
@@ -144,9 +159,10 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
     StringBuilder output = new StringBuilder(tableHeader(table));
     for (ModelTable.Entry entry : entries) {
       output.append(
-          "0x1: key=%s use=0 exp=%s server_id=%s gpt0=%s server_key=%s\n"
+          "0x1: key=%s use=%s exp=%s server_id=%s gpt0=%s server_key=%s\n"
               .formatted(
                   entry.key,
+                  entry.trackers,
                   table.remainingMs(entry),
                   entry.serverId,
                   entry.tag,

@@ -24,6 +24,9 @@ final class ModelTable {
     long expiresMs;
     long updateId;
 
+    /** The streams that track the entry. While there are any, nothing removes it. */
+    int trackers;
+
     /** When the table next examines the entry. A short lifetime from a peer does not advance it. */
     private long queuedUntilMs;
 
@@ -128,10 +131,27 @@ final class ModelTable {
     byUpdate.put(updateId, entry);
   }
 
-  void remove(Entry entry) {
+  /** Ends one stream's tracking. Like HAProxy, it removes the entry if it has expired. */
+  void release(Entry entry) {
+    if (--entry.trackers > 0) {
+      return;
+    }
+    if (remainingMs(entry) == 0) {
+      remove(entry);
+    } else if (!expiryQueue.contains(entry)) {
+      enqueue(entry, entry.expiresMs);
+    }
+  }
+
+  /** Also drops the entry's unsent update. Returns false if the entry is in use, and so stays. */
+  boolean remove(Entry entry) {
+    if (entry.trackers > 0) {
+      return false;
+    }
     byKey.remove(entry.key);
     byUpdate.remove(entry.updateId);
     expiryQueue.remove(entry);
+    return true;
   }
 
   private void removeExpired() {
