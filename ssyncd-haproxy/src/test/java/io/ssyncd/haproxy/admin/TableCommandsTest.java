@@ -5,6 +5,7 @@ import static io.ssyncd.haproxy.admin.TableCommands.Removal.GONE;
 import static io.ssyncd.haproxy.admin.TableCommands.Removal.REFUSED;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.admin.TableCommands.Removal;
@@ -19,6 +20,7 @@ import io.ssyncd.testkit.HaproxyProcess;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HexFormat;
@@ -121,9 +123,15 @@ class TableCommandsTest {
           AdminAddress.of(UnixDomainSocketAddress.of(haproxy.adminSocket())));
     }
 
+    /** A stream can track its entry for a moment after its client has the response. */
     private List<Removal> clear(List<OpaqueKey> keys) throws Exception {
       try (AdminSocket admin = admin()) {
-        return TableCommands.clear(admin, "ssyncd", keys);
+        return await()
+            .pollInSameThread()
+            .atMost(Duration.ofMinutes(1))
+            .until(
+                () -> TableCommands.clear(admin, "ssyncd", keys),
+                removals -> !removals.contains(Removal.IN_USE));
       }
     }
 

@@ -312,6 +312,8 @@ class HaproxyContractTest {
     @Test
     void keepsUsingAnEntryWhoseLifetimeAPeerHasShortened() throws Exception {
       ScriptedPeer peer = startAndFinishResync(DEFAULT);
+      // HAProxy 3.4 honors a short lifetime, but only that of a new entry.
+      peer.write("x", "b", 2, Duration.ZERO);
       peer.write("x", "b", 2, EXPIRE);
       runtime().sleep(Duration.ofMillis(50));
 
