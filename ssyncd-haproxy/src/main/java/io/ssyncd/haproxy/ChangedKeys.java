@@ -19,7 +19,6 @@ final class ChangedKeys {
   private @Nullable Set<OpaqueKey> keys;
 
   private long overflows;
-  private boolean localRequests;
 
   /** Adds the keys of an applied log entry. An empty list stands for all keys. */
   synchronized void onApplied(List<Mutation> mutations) {
@@ -40,16 +39,10 @@ final class ChangedKeys {
     }
   }
 
-  /** Adds a key for which no log entry starts a write, and returns whether it is the first one. */
-  synchronized boolean addLocalRequest(OpaqueKey key) {
-    add(key);
-    boolean first = !localRequests;
-    localRequests = true;
-    return first;
-  }
-
-  synchronized boolean hasLocalRequests() {
-    return localRequests;
+  static boolean namesOneKey(Mutation mutation) {
+    return mutation instanceof Mutation.Put
+        || mutation instanceof Mutation.Delete
+        || mutation.scope().kind() != Kind.HAPROXY;
   }
 
   private void add(SessionKey key) {
@@ -66,7 +59,7 @@ final class ChangedKeys {
   synchronized @Nullable Set<OpaqueKey> drain() {
     Set<OpaqueKey> drained = keys;
     keys = new HashSet<>();
-    localRequests = false;
+
     return drained;
   }
 

@@ -1,8 +1,6 @@
 package io.ssyncd.haproxy;
 
-import io.ssyncd.haproxy.active.ChangeProposer;
 import io.ssyncd.haproxy.active.CounterExchange;
-import io.ssyncd.haproxy.active.StickChange;
 import io.ssyncd.haproxy.link.HaproxyLink;
 import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.link.LossPoll;
@@ -10,6 +8,8 @@ import io.ssyncd.haproxy.monitor.BalancerMonitor;
 import io.ssyncd.haproxy.monitor.InventoryExchange;
 import io.ssyncd.haproxy.monitor.LocalServicesFile;
 import io.ssyncd.haproxy.peers.KeyType;
+import io.ssyncd.haproxy.reconcile.StickChange;
+import io.ssyncd.haproxy.share.DirectMessage;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.NodeStatus;
@@ -35,7 +35,6 @@ import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
@@ -78,11 +77,6 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   }
 
   @Override
-  public Optional<SessionRecord> correctIfProvisional(SessionRecord local, TableView table) {
-    return Optional.of(link.provisionalEntries().correct(local, table, monitor::hasDownServer));
-  }
-
-  @Override
   public Optional<Readiness> readiness(TableView table) {
     return Optional.of(tableCheck.currentReadiness(table).worseOf(connectionReadiness(table)));
   }
@@ -108,7 +102,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
     if (tables == null) {
       return Readiness.catchingUp("ssyncd is connecting to HAProxy", 0, Duration.ZERO);
     }
-    if (lag().compareTo(Readiness.MAX_DELAY) > 0) {
+    if (config.activeActive() && lag().compareTo(Readiness.MAX_DELAY) > 0) {
       return Readiness.catchingUp(
           "the other balancers have not received this one's newest entries", 0, Duration.ZERO);
     }
@@ -137,9 +131,15 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
     }
     return switch (request[0]) {
       case CounterExchange.REQUEST_TYPE -> link.counterExchange().respond(member, request);
+      case DirectMessage.PROBE -> link.member.receiver.respond(member, request);
       case LossPoll.REQUEST_TYPE -> link.voteOnLosses(request);
       default -> monitor.exchange.respond(request);
     };
+  }
+
+  @Override
+  public void receive(String member, byte[] message) {
+    link.receive(member, message);
   }
 
   @Override
@@ -160,8 +160,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
 
   @Override
   public Duration lag() {
-    ChangeProposer proposer = link.proposer();
-    return proposer == null ? Duration.ZERO : proposer.lag();
+    return link.member.proposer.lag();
   }
 
   @Override
@@ -171,10 +170,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
 
   @Override
   public void setProposalChannel(ProposalChannel channel) {
-    ChangeProposer proposer = link.proposer();
-    if (proposer != null) {
-      proposer.setChannel(channel);
-    }
+    link.member.proposer.setChannel(channel);
   }
 
   @Override
@@ -185,6 +181,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
       return StickChange.decide(
           (OpaqueRecord) proposal,
           (OpaqueRecord) held,
+          state,
           tables == null ? null : tables.layout(proposal.key().scope()));
     } catch (BufferUnderflowException | IllegalArgumentException e) {
       log.warn("Ignoring an unreadable change to {}: {}", proposal.key().scope(), e.toString());
@@ -228,12 +225,8 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    List<NodeStatus.QueueStatus> queues =
-        new ArrayList<>(List.of(link.deferredCounters(), sink.pendingWrites()));
-    ChangeProposer proposer = link.proposer();
-    if (proposer != null) {
-      queues.add(proposer.queueStatus());
-    }
+    List<NodeStatus.QueueStatus> queues = link.member.queues();
+    queues.add(sink.pendingWrites());
     LocalTables tables = link.tables();
     queues.addAll(tables == null ? List.of() : tables.queues());
     if (config.sumsAnyTable()) {
@@ -246,12 +239,11 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   @Override
   public List<Figure> figures() {
     LocalTables tables = link.tables();
-    ChangeProposer proposer = link.proposer();
     return List.of(
         Figure.counter(
             "haproxy_conflicts",
-            "Assignments of this active-active balancer that lost to an earlier one.",
-            proposer == null ? 0 : proposer.conflictCount()),
+            "Assignments of this balancer that lost to another one.",
+            link.member.proposer.conflictCount()),
         Figure.gauge(
             "haproxy_summed_tables",
             "Stick tables of the local HAProxy whose counters are summed.",
@@ -274,7 +266,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
         Figure.counter(
             "haproxy_full_reads",
             "Full reads of HAProxy's tables. HAProxy reports no new entries during such a read.",
-            link.fullReadCount()),
+            link.member.fullReadCount()),
         Figure.gauge(
             "haproxy_tables",
             "Stick tables that the local HAProxy shares with ssyncd.",

@@ -1,8 +1,8 @@
 package io.ssyncd.haproxy;
 
-import io.ssyncd.haproxy.active.ChangeProposer;
 import io.ssyncd.haproxy.link.HaproxyLink;
 import io.ssyncd.haproxy.link.LocalTables;
+import io.ssyncd.haproxy.link.MemberState;
 import io.ssyncd.haproxy.link.PeerWriter;
 import io.ssyncd.haproxy.monitor.BalancerMonitor;
 import io.ssyncd.haproxy.peers.StickEntry;
@@ -18,7 +18,6 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.runtime.MemberRuntime;
-import io.ssyncd.node.warning.HaproxyWarning;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -29,6 +28,7 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.start.ProxyStart;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -38,11 +38,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
-import java.util.Queue;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +61,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   /** Limits the work on the thread that applies log entries to about a millisecond. */
   private static final int MAX_KEYS_WITHOUT_BLOCKING = 256;
 
+  /** Stays below the time that the node allows for the preparation of a handover. */
+  private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(2);
+
   private static final Logger log = LoggerFactory.getLogger(HaproxySink.class);
 
   private final HaproxyConfig config;
@@ -73,14 +74,8 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   private volatile @Nullable AtomicLong remaining;
   private volatile Runnable writeRequestHandler = () -> {};
 
-  /** Whether a write has forwarded the changes from before the daemon's start. */
-  private volatile boolean outageForwarded;
-
-  /** Whether that write ran without the VIP, so that it has also erased the doubtful entries. */
-  private volatile boolean outageSettled;
-
-  /** The doubtful entries that were kept. Only the first one is known to be doubtful still. */
-  private final Queue<OpaqueKey> doubtful = new ConcurrentLinkedQueue<>();
+  /** The log index up to which {@link #changed} has been called. */
+  private volatile long notifiedIndex;
 
   HaproxySink(
       MemberRuntime runtime, HaproxyConfig config, HaproxyLink link, BalancerMonitor monitor) {
@@ -97,8 +92,26 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
 
   @Override
   public void changed(List<Mutation> mutations) {
-    // The leader's changes come from its HAProxy. It compares everything once it has stepped down.
-    changed.onApplied(link.isIngesting() ? List.of() : mutations);
+    MemberState member = link.member;
+    // An active-standby leader runs no standby sync, and a running write may take seconds.
+    boolean leads = !config.activeActive() && member.proposer.isLeader();
+    if (!leads
+        || !member.isLeading()
+        || mutations.isEmpty()
+        || !mutations.stream().allMatch(ChangedKeys::namesOneKey)) {
+      changed.onApplied(mutations);
+    }
+    if (leads || (link.isWriting() && member.writesAtOnce())) {
+      member.writeAtOnce(mutations);
+    }
+    TableView state = member.replica();
+    notifiedIndex = state == null || !member.proposer.isCaughtUp() ? 0 : state.appliedIndex();
+  }
+
+  @Override
+  public long writtenIndex(LocalTables tables) {
+    long index = notifiedIndex;
+    return changed.hasAtMost(0) && !tables.needsFullWrite() && !hasLostEntries(tables) ? index : -1;
   }
 
   @Override
@@ -108,29 +121,12 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
 
   @Override
   public void onIdle(LocalTables tables) {
-    for (Iterator<OpaqueKey> keys = doubtful.iterator();
-        keys.hasNext() && !isOnlyLocal(tables.get(keys.next())); ) {
-      keys.remove();
-    }
-    TableView state = link.state();
+    TableView state = link.member.replica();
     if (state != null && fullTables.forgetThoseThatFit(tables, state)) {
       tables.requestFullWrite();
     }
-    if (needsFullWrite(tables) || changed.hasLocalRequests()) {
-      writeRequestHandler.run();
-    }
-  }
-
-  private boolean isOnlyLocal(@Nullable LocalEntry local) {
-    return local != null
-        && !local.entry().isBlank()
-        && !local.entry().isExpiredAt(config.nowMs())
-        && !link.isReplicated(local.entry().key());
-  }
-
-  @Override
-  public void onOutdated(OpaqueKey key) {
-    if (changed.addLocalRequest(key)) {
+    if (needsFullWrite(tables)
+        || (link.member.isLeading() && !config.activeActive() && !changed.hasAtMost(0))) {
       writeRequestHandler.run();
     }
   }
@@ -149,7 +145,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   private boolean needsFullWrite(LocalTables tables) {
     return tables.needsFullWrite()
         || hasLostEntries(tables)
-        || (!link.isIngesting() && !config.activeActive() && fullTables.isRetryDue());
+        || (!link.member.isLeading() && !config.activeActive() && fullTables.isRetryDue());
   }
 
   /** Ignores full tables, which lose entries continuously and are retried once a minute. */
@@ -183,7 +179,6 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     try (PeerWriter haproxy = link.tryOpenWriter()) {
       if (haproxy != null
           && changed.hasAtMost(MAX_KEYS_WITHOUT_BLOCKING)
-          && !mustReconcileOutage(order)
           && !needsFullWrite(haproxy.tables())) {
         return Optional.of(writePendingChanges(haproxy, order, /* byOperator= */ false));
       }
@@ -199,6 +194,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       throws IOException, InterruptedException, FencedException {
     try (PeerWriter haproxy = link.openWriter()) {
       LocalTables tables = haproxy.tables();
+      if (order.promotion()) {
+        link.member.proposer.onPromoted();
+      }
       inspectIfNewProcess(haproxy, order.table());
       if (!order.isStandbySync() || needsFullWrite(tables)) {
         haproxy.awaitEndOfRead();
@@ -209,8 +207,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       } else if (byOperator || (order.promotion() && tables.size() <= MAX_ENTRIES_FOR_QUICK_READ)) {
         haproxy.readAll();
       }
-      if (byOperator && !order.dryRun()) {
-        tables.restoreClearedEntries(order::wants);
+      // Without a quorum, the node writes in the same way, which must not undo "clear table".
+      if (byOperator && !order.dryRun() && !order.table().isLastKnown()) {
+        link.member.forgetLosses(key -> order.wants(key.scope()));
       }
       if (order.dryRun() || (byOperator && !order.scopes().isEmpty())) {
         return writeTables(createContext(haproxy, order), Set.of(), /* full= */ true);
@@ -228,14 +227,11 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       PeerWriter haproxy, WriteOrder order, boolean byOperator)
       throws IOException, InterruptedException, FencedException {
     LocalTables tables = haproxy.tables();
-    ProxyStart start = tables.provisionalEntries().start();
-    ChangeProposer proposer = link.proposer();
-    boolean resolvesConflicts = proposer == null || proposer.isCaughtUp();
+    ProxyStart start = link.member.start.current();
     Set<OpaqueKey> keys = changed.drain();
     boolean full =
         keys == null
             || byOperator
-            || mustReconcileOutage(order)
             || needsFullWrite(tables)
             || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
     try {
@@ -256,15 +252,10 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
               full);
       if (full) {
         tables.onFullWriteCompleted();
-        outageForwarded |= order.isStandbySync();
-        outageSettled |= order.targetsIdleStandby();
       }
-      if (config.activeActive() && order.table().isLastKnown()) {
-        // This write may only have added entries, because the replica had not caught up.
+      if (order.table().isLastKnown() && !link.member.proposer.isCaughtUp()) {
+        // The entries without a base were left alone.
         changed.restore(null);
-      } else if (!resolvesConflicts) {
-        // So may a new daemon's promotion. No catch-up follows that would start another write.
-        tables.requestFullWrite();
       }
       start.onRestored(order.table(), feed()::covers);
       return reports;
@@ -274,40 +265,38 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     }
   }
 
-  /** A leader and an active-active balancer replicate such changes whenever they read them. */
-  private boolean mustReconcileOutage(WriteOrder order) {
-    return !config.activeActive()
-        && order.isStandbySync()
-        && !(order.targetsIdleStandby() ? outageSettled : outageForwarded);
-  }
-
-  /** Learns a new process's server IDs and table sizes, and what was cleared before its reload. */
+  /**
+   * Learns a new process's server IDs and table sizes, and what was cleared before the connection.
+   */
   private void inspectIfNewProcess(PeerWriter haproxy, TableView state)
       throws IOException, InterruptedException {
     LocalTables tables = haproxy.tables();
-    if (!tables.isWritten()
-        && haproxy.runUnlocked(() -> monitor.inspectNewProcess(tables, state))) {
-      haproxy.deleteEntriesClearedBeforeReload();
+    if (!tables.isWritten()) {
+      haproxy.awaitBases();
+      haproxy.findEarlierLosses(
+          haproxy.runUnlocked(() -> monitor.inspectNewProcess(tables, state)));
     }
   }
 
   /** See {@link io.ssyncd.node.peer.ClusterAwareEndpoint#queuePendingChanges}. */
   boolean queuePendingChanges() throws IOException, InterruptedException {
-    TableView state = link.isIngesting() ? link.state() : null;
+    TableView state = link.member.isLeading() ? link.member.replica() : null;
     LocalTables tables = link.tables();
-    boolean filled = link.isReloading() || (tables != null && tables.isWritten());
-    if (state == null || !filled) {
+    if (state == null) {
       return true;
     }
-    try (PeerWriter haproxy = link.openWriter()) {
-      inspectIfNewProcess(haproxy, state);
-      return haproxy.queuePendingChanges();
+    if (link.isReloading() || (tables != null && tables.isWritten())) {
+      try (PeerWriter haproxy = link.openWriter()) {
+        inspectIfNewProcess(haproxy, state);
+        haproxy.refresh();
+      }
     }
+    boolean complete = link.pollLosses();
+    return link.member.proposer.awaitCommits(COMMIT_TIMEOUT) && complete;
   }
 
   private StickTableWrite.Context createContext(PeerWriter haproxy, WriteOrder order) {
-    return new StickTableWrite.Context(
-        config, haproxy, monitor, order, link.isIngesting(), new AtomicLong());
+    return new StickTableWrite.Context(config, haproxy, monitor, order, new AtomicLong());
   }
 
   @Override
@@ -317,8 +306,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       inspectIfNewProcess(haproxy, order.table());
       haproxy.awaitEndOfRead();
       writeTables(
-          new StickTableWrite.Context(
-              config, haproxy, monitor, order, /* preferLocal= */ false, new AtomicLong()),
+          createContext(haproxy, order),
           records.stream().map(record -> (OpaqueKey) record.key()).toList(),
           /* full= */ false);
     } finally {
@@ -374,13 +362,6 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       // Clients need not wait for the read-back. After a failure, the readiness check retries.
       context.haproxy().runUnlocked(() -> monitor.admin.releaseHold(tables));
     }
-    if (full && mustReconcileOutage(order)) {
-      doubtful.clear();
-      for (StickTableWrite write : writes) {
-        write.reconcileOutage(doubtful);
-      }
-      context.haproxy().flush();
-    }
     if (full) {
       readBack(context.haproxy(), writes);
     }
@@ -418,7 +399,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   SortedMap<Scope, Integer> clear(Set<Scope> scopes) throws IOException, InterruptedException {
     SortedMap<Scope, Integer> erased = new TreeMap<>();
     Predicate<Scope> selected = scope -> scopes.isEmpty() || scopes.contains(scope);
-    discardProposals(key -> selected.test(key.scope()));
+    link.member.discard(key -> selected.test(key.scope()));
     resetCounters(link.counters().keys(selected))
         .forEach(key -> erased.merge(key.scope(), 1, Integer::sum));
     return runIfConnected(
@@ -436,7 +417,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   }
 
   int forget(Collection<SessionKey> keys) throws IOException, InterruptedException {
-    discardProposals(new HashSet<>(keys)::contains);
+    link.member.discard(new HashSet<>(keys)::contains);
     Warning problem = link.problem();
     if (problem != null && link.tables() == null && !link.hasExited()) {
       throw new IOException("HAProxy may be running, but is not reachable: " + problem.code());
@@ -479,13 +460,6 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
           return found;
         };
     return runIfConnected(search).orElse(List.of());
-  }
-
-  private void discardProposals(Predicate<OpaqueKey> keys) {
-    ChangeProposer proposer = link.proposer();
-    if (proposer != null) {
-      proposer.discard(keys);
-    }
   }
 
   /** Zeroes keys of summed tables, and returns those that a balancer had counted. */
@@ -551,13 +525,11 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     while (keys.hasNext()) {
       OpaqueKey key = keys.next();
       if (haproxy.erase(key)) {
-        count++;
-        if (config.activeActive()) {
-          // A client that keeps sending requests may already have a new replicated entry.
-          onOutdated(key);
-        }
         if (readBack) {
           toVerify.add(key);
+        }
+        if (++count % StickTableWrite.ENTRIES_PER_CHUNK == 0) {
+          haproxy.yieldToLink();
         }
       }
     }
@@ -566,7 +538,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       haproxy.refresh();
       for (OpaqueKey key : toVerify) {
         LocalEntry local = haproxy.get(key);
-        if (local != null && local.isErasable() && !local.isLive()) {
+        if (local != null && !local.mayBeRemnant() && !local.isLive() && !local.isCopy()) {
           throw new IOException(
               "stick table " + key.scopeName() + " is full and has nopurge, so it ignores changes");
         }
@@ -601,18 +573,6 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     }
     List<Warning> all = new ArrayList<>(monitor.warnings());
     all.addAll(fullTables.warnings());
-    OpaqueKey key = doubtful.peek();
-    // A leader replicates the entries, and "clear table" there would empty every member's table.
-    if (key != null && !link.isIngesting()) {
-      all.add(
-          HaproxyWarning.HAPROXY_TABLE_DIFFERS.createWarning(
-              "Stick table "
-                  + key.scopeName()
-                  + " has entries that the cluster may have deleted while this daemon was down, so"
-                  + " they are not replicated. If this host serves clients, make it the leader."
-                  + " Otherwise let them expire, or run \"clear table\" on this standby's HAProxy"
-                  + " only, and refill it at once with \"ssyncdctl write haproxy\"."));
-    }
     return all;
   }
 

@@ -1,14 +1,15 @@
 package io.ssyncd.haproxy;
 
+import io.ssyncd.haproxy.admin.TableCommands;
 import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.link.PeerWriter;
 import io.ssyncd.haproxy.monitor.BalancerMonitor;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableLayout;
+import io.ssyncd.haproxy.reconcile.Action;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
-import io.ssyncd.haproxy.table.ProvisionalEntries;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
@@ -19,14 +20,12 @@ import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.session.internal.KeyName;
-import io.ssyncd.table.Staleness;
 import io.ssyncd.table.TableView;
 import io.ssyncd.table.packed.UsedTimes;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
@@ -46,8 +45,6 @@ final class StickTableWrite {
   /**
    * The parameters that all tables of a write share.
    *
-   * @param preferLocal whether HAProxy's version of an entry wins if the times are too close to
-   *     tell
    * @param remaining counts down the records that have yet to be compared
    */
   record Context(
@@ -55,12 +52,10 @@ final class StickTableWrite {
       PeerWriter haproxy,
       BalancerMonitor monitor,
       WriteOrder order,
-      boolean preferLocal,
       AtomicLong remaining) {}
 
   private final Context context;
   private final PeerWriter haproxy;
-  private final boolean activeActive;
 
   /** Whether the records' ages rest on a guess of the cluster time. */
   private final boolean agesUnconfirmed;
@@ -97,7 +92,7 @@ final class StickTableWrite {
   StickTableWrite(Context context, Scope scope, TableLayout layout) {
     this.context = context;
     this.haproxy = context.haproxy();
-    this.activeActive = context.config().activeActive();
+
     this.state = context.order().table();
     this.agesUnconfirmed = state.isLastKnown() && state.hasGuessedTimes();
     this.scope = scope;
@@ -141,28 +136,15 @@ final class StickTableWrite {
 
   /** Erases the local copy of a record that the cluster has deleted, unless it was used since. */
   private void eraseDeleted(OpaqueKey key) throws IOException, InterruptedException {
-    LocalEntry known = haproxy.get(key);
-    if (known == null || known.isEvictedFrom(state)) {
-      return;
-    }
-    if (!checkedForEvictions && haproxy.mayHaveEvicted(scope)) {
-      // Erasing an entry that HAProxy has evicted would add it again, and evict another one.
+    if (!checkedForEvictions
+        && haproxy.mayHaveEvicted(scope)
+        && TableCommands.keyArgument(key) == null
+        && haproxy.get(key) != null) {
+      // Blanking an entry that HAProxy has evicted would add it again, and evict another one.
       checkedForEvictions = true;
       haproxy.readAll();
     }
-    LocalEntry local = haproxy.get(key);
-    if (activeActive) {
-      eraseIfStale(key);
-      return;
-    }
-    // A burst of deletions can push this one out of the history. It then counts as the latest
-    // event.
-    long deletedAtMs = state.droppedAtMs(key).orElse(Long.MAX_VALUE);
-    if (local != null
-        && Staleness.judge(local.lastUse(), /* replicated= */ false, deletedAtMs, Staleness.NEVER)
-            .isLeftover()) {
-      erase(local);
-    }
+    reconcileWithoutRecord(key);
   }
 
   /**
@@ -192,7 +174,16 @@ final class StickTableWrite {
     eraseAllDeleted(changedKeys);
     while (localKeys.hasNext()) {
       step();
-      eraseIfStale(localKeys.next());
+      OpaqueKey key = localKeys.next();
+      if (state.get(key) == null && reconcileWithoutRecord(key)) {
+        tally.extra(1);
+      }
+    }
+    for (OpaqueKey key : haproxy.pendingKeys()) {
+      step();
+      if (key.scope().equals(scope) && haproxy.get(key) == null && state.get(key) == null) {
+        reconcileWithoutRecord(key);
+      }
     }
   }
 
@@ -227,55 +218,29 @@ final class StickTableWrite {
 
   private boolean hasRoomFor(long entries) {
     LocalTables tables = haproxy.tables();
-    return tables.sizeLimit(scope) < Integer.MAX_VALUE && !tables.mayEvict(scope, entries);
+    return tables.sizeLimit(scope) < Integer.MAX_VALUE
+        && !tables.evictions.isNearlyFull(scope, entries);
   }
 
-  /**
-   * Forwards the changes that HAProxy made while the daemon was down. An entry that the cluster may
-   * have deleted is erased instead, unless clients may depend on it here. Call after {@link
-   * #writeAll}.
-   *
-   * @param kept receives the keys of the doubtful entries that are not erased
-   */
-  void reconcileOutage(Collection<OpaqueKey> kept)
-      throws IOException, InterruptedException, FencedException {
-    for (Iterator<OpaqueKey> keys = haproxy.keys(scope); keys.hasNext(); ) {
-      step();
-      LocalEntry local = haproxy.get(keys.next());
-      if (local == null || haproxy.forwardFromOutage(local, state)) {
-        continue;
-      }
-      if (context.order().targetsIdleStandby()) {
-        erase(local);
-      } else if (!local.entry().isBlank()) {
-        kept.add(local.entry().key());
-      }
+  /** Returns whether HAProxy keeps an entry for the key. */
+  private boolean reconcileWithoutRecord(OpaqueKey key) throws IOException, InterruptedException {
+    boolean dryRun = context.order().dryRun();
+    LocalEntry local = haproxy.get(key);
+    Action action = haproxy.reconcile(key, local, null, /* propose= */ !dryRun);
+    StickEntry wanted = action.wanted();
+    if (action.effect() == Action.Effect.WRITE && wanted != null && !dryRun) {
+      put(wanted, local, action);
     }
-  }
-
-  private void eraseIfStale(OpaqueKey key) throws IOException, InterruptedException {
-    LocalEntry local = state.get(key) == null ? haproxy.get(key) : null;
-    if (local != null
-        && (activeActive
-            ? haproxy.resolve(local) == null
-            : local.mustBeErased(state, context.preferLocal()))) {
-      erase(local);
-    } else if (local != null) {
-      tally.extra(1);
-    }
-  }
-
-  private void erase(LocalEntry local) throws IOException, InterruptedException {
-    OpaqueKey key = local.entry().key();
-    if (!local.isErasable() || local.entry().isExpiredAt(nowMs) || mayOnlySeemOlder(local)) {
-      return;
+    if (action.effect() != Action.Effect.ERASE || local == null) {
+      return local != null;
     }
     tally.removed(1);
-    if (context.order().dryRun()) {
+    if (dryRun) {
       tally.planned("remove", () -> describe(key));
     } else {
       haproxy.erase(key);
     }
+    return false;
   }
 
   /** Returns whether the record was sent, or would have been if it fitted into the table. */
@@ -292,16 +257,23 @@ final class StickTableWrite {
       return false;
     }
     LocalEntry local = haproxy.get(replicated.key());
-    StickEntry needed = convertIfNeeded(replicated, local, /* replacePlaceholder= */ true);
-    boolean merged =
-        needed != null
-            && (activeActive
-                ? needed.usedMs() > replicated.usedMs()
-                : mergeIfProvisional(replicated, local) != null);
-    if (needed == null && local != null && !activeActive && !context.order().dryRun()) {
-      haproxy.publishIfNewer(local, replicated);
+    Action action =
+        haproxy.reconcile(
+            replicated.key(),
+            local,
+            local == null ? replicated : null,
+            /* propose= */ !context.order().dryRun());
+    StickEntry needed = action.effect() == Action.Effect.WRITE ? action.wanted() : null;
+    if (action.effect() == Action.Effect.ERASE && !context.order().dryRun()) {
+      // The record has just been deleted.
+      haproxy.erase(replicated.key());
+      return false;
     }
-    if (needed == null && local != null && fits && hasOutdatedServerId(local)) {
+    if (needed == null
+        && local != null
+        && fits
+        && action.effect() == Action.Effect.KEEP
+        && hasOutdatedServerId(local)) {
       // A read can date the entry slightly before its record. The rewrite must not make it older.
       long usedMs = Math.max(local.entry().usedMs(), replicated.usedMs());
       needed = local.entry().withServerId(0).withUsedMs(usedMs);
@@ -319,50 +291,15 @@ final class StickTableWrite {
       tally.planned("write", () -> describe(record.key()));
       return false;
     }
-    if (merged) {
-      haproxy.put(withLocalServerId(needed, local), local, nowMs, LocalEntry.Origin.LIVE);
-    } else {
-      put(needed, local);
-    }
+    put(needed, local, action);
     return true;
   }
 
-  private @Nullable StickEntry mergeIfProvisional(
-      StickEntry replicated, @Nullable LocalEntry local) {
-    ProvisionalEntries provisional = haproxy.tables().provisionalEntries();
-    // A forwarded record from before HAProxy's start can be committed after the restore. The leader
-    // then replicates the merged entry, so HAProxy needs it too.
-    boolean usedBeforeRestore =
-        local != null
-            && (local.isLive() || (local.isUnreported() && local.hasTime()))
-            && provisional.start().mayBeProvisional(local.entry().usedMs());
-    return local == null
-            || local.isWrittenBySsyncd()
-            || !(provisional.start().awaitsRestore() || usedBeforeRestore)
-            || isRevertedByOperator(local)
-        ? null
-        : provisional.merge(local.entry(), replicated, context.monitor()::hasDownServer);
-  }
-
-  /** An operator's write of the current state replaces an undated entry whole, tags included. */
-  private boolean isRevertedByOperator(LocalEntry local) {
-    WriteOrder order = context.order();
-    return !order.promotion()
-        && !order.isStandbySync()
-        && !state.isLastKnown()
-        && !context.preferLocal()
-        && local.wasUsedAtUnknownTime();
-  }
-
-  /**
-   * Checks the queue first, because a deletion leaves it only after it was applied. An idle standby
-   * skips the second lookup, because its next write erases the entry.
-   */
+  /** An idle standby skips the lookup, because its next write erases the entry. */
   private boolean isDeleted(SessionRecord record) {
-    return haproxy.isBeingDeleted(record.key())
-        || (!context.order().targetsIdleStandby()
-            && state.appliedIndex() != recordsIndex
-            && state.get(record.key()) == null);
+    return !context.order().targetsIdleStandby()
+        && state.appliedIndex() != recordsIndex
+        && state.get(record.key()) == null;
   }
 
   /**
@@ -378,27 +315,23 @@ final class StickTableWrite {
     return id != 0 && id != entry.serverId();
   }
 
-  private void put(StickEntry entry, @Nullable LocalEntry local)
+  private void put(StickEntry entry, @Nullable LocalEntry local, Action action)
       throws IOException, InterruptedException {
     // HAProxy cannot store a time in the future, so the next read would look like a client's use.
     boolean inFuture = agesUnconfirmed && entry.usedMs() > nowMs;
     StickEntry dated = inFuture ? entry.withUsedMs(nowMs) : entry;
-    haproxy.put(withLocalServerId(dated, local), local, nowMs, LocalEntry.Origin.SENT);
+    haproxy.put(withLocalServerId(dated, local), local, action);
   }
 
+  /** A reload keeps the old process's IDs, so only the ID of a live entry is certainly right. */
   private StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local)
       throws IOException {
-    int id = entry.serverId();
-    if (id == 0) {
-      id = serverIdOf(entry);
-    }
-    if (id == 0
-        && entry.hasServer()
-        && local != null
-        && local.entry().server().equals(entry.server())) {
-      id = local.entry().serverId();
-    }
-    return entry.withServerId(id);
+    int localId =
+        local != null && entry.hasServer() && local.entry().server().equals(entry.server())
+            ? local.entry().serverId()
+            : 0;
+    int id = localId != 0 && local != null && local.isLive() ? localId : serverIdOf(entry);
+    return entry.withServerId(id == 0 ? localId : id);
   }
 
   private int serverIdOf(StickEntry entry) throws IOException {
@@ -418,49 +351,6 @@ final class StickTableWrite {
     return replicated.isExpiredAt(timeMs) || replicated.convertTo(layout, null).isExpiredAt(timeMs);
   }
 
-  /** Returns the entry in the local layout, or null if HAProxy has it or a newer version. */
-  private @Nullable StickEntry convertIfNeeded(
-      StickEntry replicated, @Nullable LocalEntry local, boolean replacePlaceholder) {
-    if (activeActive) {
-      if (local == null) {
-        return haproxy.withPendingChanges(replicated.convertTo(layout, null));
-      }
-      StickEntry wanted = haproxy.resolve(local);
-      return wanted != null && local.lacksAnythingOf(wanted) ? wanted : null;
-    }
-    StickEntry merged = mergeIfProvisional(replicated, local);
-    if (local != null && merged != null) {
-      return merged.equals(local.entry()) ? null : merged;
-    }
-    StickEntry converted = replicated.convertTo(layout, local == null ? null : local.entry());
-    if (local == null
-        || (replacePlaceholder && haproxy.tables().isPlaceholder(local.entry(), converted))) {
-      return converted;
-    }
-    if (mayOnlySeemOlder(local)
-        && !local.entry().hasSameDataAs(converted)
-        && !haproxy
-            .tables()
-            .provisionalEntries()
-            .start()
-            .mayBeProvisional(local.entry().usedMs())) {
-      return null;
-    }
-    // The HAProxy of a new leader or a lone balancer may have served clients while its daemon was
-    // down.
-    boolean mayHaveServed = context.order().promotion() || state.isLastKnown();
-    boolean preferLocal = context.preferLocal() || (mayHaveServed && local.wasUsedAtUnknownTime());
-    return local.isOutdatedBy(converted, preferLocal) ? converted : null;
-  }
-
-  /** A clock that is behind makes HAProxy's own changes look older than every record and purge. */
-  private boolean mayOnlySeemOlder(LocalEntry local) {
-    return agesUnconfirmed
-        && local.hasTime()
-        && local.hasTrustedServer()
-        && !local.isWrittenBySsyncd();
-  }
-
   boolean needsReadBack() {
     // An interrupted first write may have sent all entries without reading them back.
     return !sent.isEmpty() || (foundUnverified && !haproxy.tables().isWritten());
@@ -478,10 +368,7 @@ final class StickTableWrite {
       StickEntry entry = decodeIfWritable(record);
       if (entry != null
           && !skipped.get(index)
-          // The other active-active balancers keep changing the entries that HAProxy has.
-          && !(activeActive && haproxy.get(entry.key()) != null)
-          && lacksDataOf(entry)
-          && !haproxy.isBeingDeleted(record.key())
+          && isMissing(entry)
           && state.get(entry.key()) != null) {
         missing.set(index);
       }
@@ -490,14 +377,22 @@ final class StickTableWrite {
   }
 
   /**
-   * The time of the last use does not count, because two reads on a busy host can date an entry
-   * differently.
+   * The other balancers keep changing the entries that HAProxy has. Only a full table ignores a
+   * change, so any other one is as good as written.
    */
-  private boolean lacksDataOf(StickEntry entry) {
-    LocalEntry local = haproxy.get(entry.key());
-    StickEntry needed = convertIfNeeded(entry, local, /* replacePlaceholder= */ false);
-    return needed != null
-        && (local == null || local.lacksAnythingOf(needed.withUsedMs(local.entry().usedMs())));
+  private boolean isMissing(StickEntry record) {
+    LocalEntry local = haproxy.get(record.key());
+    if (local != null
+        && !haproxy.tables().evictions.isNearlyFull(scope, haproxy.entryCount(scope))) {
+      return false;
+    }
+    Action action =
+        haproxy.reconcile(record.key(), local, local == null ? record : null, /* propose= */ false);
+    StickEntry wanted = action.wanted();
+    // Two reads on a busy host can date an entry differently.
+    return action.effect() == Action.Effect.WRITE
+        && wanted != null
+        && (local == null || (!local.isLive() && !local.entry().hasSameDecisionsAs(wanted)));
   }
 
   private @Nullable StickEntry decodeIfWritable(SessionRecord record) {
@@ -530,11 +425,15 @@ final class StickTableWrite {
       StickEntry entry = record == null || isDeleted(record) ? null : decodeIfWritable(record);
       if (entry != null) {
         LocalEntry local = haproxy.get(entry.key());
-        StickEntry needed = convertIfNeeded(entry, local, /* replacePlaceholder= */ true);
-        if (needed != null) {
-          put(needed, local);
-        } else if (!hasRoom && local != null && !local.entry().hasUnknownServer()) {
-          put(local.entry(), local);
+        Action action = haproxy.reconcile(entry.key(), local, null, /* propose= */ true);
+        StickEntry wanted = action.wanted();
+        if (action.effect() == Action.Effect.WRITE && wanted != null) {
+          put(wanted, local, action);
+        } else if (!hasRoom
+            && local != null
+            && !local.entry().hasUnknownServer()
+            && !local.isUnreported()) {
+          put(local.entry(), local, action);
         }
       }
     }

@@ -156,20 +156,20 @@ class HaproxyDeletionTest extends HaproxyFixture {
     }
     awaitRecords(6_010);
     leader.haproxy.command("clear table ssyncd/shop-ip key 192.0.2.8");
-    long reads = leader.link().fullReadCount();
+    long reads = leader.link().member.fullReadCount();
 
     awaitRecords(6_009);
-    assertThat(leader.link().fullReadCount()).isEqualTo(reads);
+    assertThat(leader.link().member.fullReadCount()).isEqualTo(reads);
     assertThat(cluster.acceptedMutations())
         .filteredOn(Mutation.Delete.class::isInstance)
         .hasSize(1);
 
     Balancer standby = start(config + sticky("type binary len 32 size 1m expire 30m"));
     standby.sync();
-    long standbyReads = standby.link().fullReadCount();
+    long standbyReads = standby.link().member.fullReadCount();
     standby.haproxy.command("clear table ssyncd/shop-ipv6");
     await(() -> standby.link().tables().size() == 6_006);
-    assertThat(standby.link().fullReadCount()).isEqualTo(standbyReads);
+    assertThat(standby.link().member.fullReadCount()).isEqualTo(standbyReads);
     assertThat(standby.link().tables().tablesWithLostEntries()).hasSize(1);
   }
 

@@ -31,7 +31,9 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicLong;
@@ -65,9 +67,13 @@ abstract class HaproxyFixture {
   @TempDir Path directory;
   private final Deque<AutoCloseable> resources = new ArrayDeque<>();
 
+  /** The channel of the last daemon on each host. */
+  private final Map<HaproxyProcess, InMemoryChannel> channels = new HashMap<>();
+
   final class Balancer {
     final HaproxyProcess haproxy;
     final Endpoint endpoint;
+    final InMemoryChannel channel;
 
     Balancer(HaproxyProcess haproxy) {
       this(haproxy, haproxy.peerSocket());
@@ -85,6 +91,8 @@ abstract class HaproxyFixture {
                       : BROKEN_ADMIN_SOCKET)
               .open(HaproxyLink.FEED);
       resources.push(endpoint);
+      channel = new InMemoryChannel(cluster, endpoint, channels.get(haproxy));
+      channels.put(haproxy, channel);
     }
 
     HaproxyLink link() {
@@ -92,6 +100,7 @@ abstract class HaproxyFixture {
     }
 
     Balancer lead() throws Exception {
+      channel.leader = true;
       write(WriteOrder.ofPromotion(cluster.table(), WriteOrder.Fence.NONE));
       link().start(cluster);
       return this;

@@ -265,8 +265,8 @@ class HaproxyServerTest extends HaproxyFixture {
     List<String> replicated = cookies.stream().map(this::replicatedData).toList();
 
     resumeAndAwaitExit(suspended);
-    long reads = leader.link().fullReadCount();
-    await(() -> leader.link().fullReadCount() > reads);
+    long reads = leader.link().member.fullReadCount();
+    await(() -> leader.link().member.fullReadCount() > reads);
 
     assertRepaired(leader, cookies, replicated, servers);
   }

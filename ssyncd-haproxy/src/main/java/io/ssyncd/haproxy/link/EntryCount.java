@@ -1,6 +1,7 @@
 package io.ssyncd.haproxy.link;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.admin.TableCommands;
 import io.ssyncd.haproxy.peers.DataType;
 import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.table.LocalEntry;
@@ -81,7 +82,7 @@ final class EntryCount {
 
   /**
    * @param name the table's name on the admin socket
-   * @param readNumber the scan's {@link LocalTables#readNumber}
+   * @param readNumber the scan's {@link TableChecks#number}
    */
   EntryCount(
       PeerConnection connection, AdminSocket admin, Scope scope, String name, long readNumber) {
@@ -103,7 +104,8 @@ final class EntryCount {
     connection.lock.lock();
     try {
       connection.requireOpen();
-      if (readNumber < tables.nextCountedScans.getOrDefault(scope, 0L) || !findDoubtfulKeys()) {
+      if (readNumber < tables.checks.nextCountedScans.getOrDefault(scope, 0L)
+          || !findDoubtfulKeys()) {
         return false;
       }
       // An erasure that is still on its way would create its entry after the lookup.
@@ -117,8 +119,8 @@ final class EntryCount {
         if (difference == 0 && (!sawShortfall || previous == 0)) {
           doubtful.keySet().stream()
               .filter(key -> mirror.get(key) == null)
-              .forEach(tables.unmirrored::add);
-          tables.onProvenComplete(scope);
+              .forEach(tables.checks.unmirrored::add);
+          tables.checks.onProvenComplete(scope);
           return true;
         }
         if (Math.abs(difference) > MAX_DIFFERENCE_TO_RETRY) {
@@ -128,7 +130,7 @@ final class EntryCount {
         previous = difference;
       }
       if (lookups > LOOKUPS_PER_BATCH) {
-        tables.nextCountedScans.put(scope, readNumber + SCANS_WITHOUT_COUNT + 1);
+        tables.checks.nextCountedScans.put(scope, readNumber + SCANS_WITHOUT_COUNT + 1);
       }
       return false;
     } finally {
@@ -138,8 +140,8 @@ final class EntryCount {
 
   /** Returns false if the keys are unknown, or too many to look up. */
   private boolean findDoubtfulKeys() {
-    Set<OpaqueKey> unmirrored = tables.unmirrored.of(scope);
-    if (unmirrored == null || mirror.size() < MIN_ENTRIES || tables.cleared.size() > 0) {
+    Set<OpaqueKey> unmirrored = tables.checks.unmirrored.of(scope);
+    if (unmirrored == null || mirror.size() < MIN_ENTRIES) {
       return false;
     }
     int limit = Math.min(UnmirroredKeys.MAX_KEYS, mirror.size() / LINES_PER_LOOKUP);
@@ -155,8 +157,7 @@ final class EntryCount {
     unmirrored.forEach(key -> doubtful.put(key, 0L));
     unmirrored.clear();
     return doubtful.size() <= limit
-        && doubtful.keySet().stream()
-            .allMatch(key -> KeyScan.formatKey(layout.keyType, key) != null);
+        && doubtful.keySet().stream().allMatch(key -> TableCommands.keyArgument(key) != null);
   }
 
   /** Returns the number of keys that were looked up. */
@@ -186,7 +187,7 @@ final class EntryCount {
                 ? List.of(SHOW_BACKENDS, "show table", "show table", SHOW_BACKENDS)
                 : List.of("show table", "show table"));
     KeyScan.awaitBarrier(connection);
-    Set<OpaqueKey> removedMeanwhile = tables.unmirrored.of(scope);
+    Set<OpaqueKey> removedMeanwhile = tables.checks.unmirrored.of(scope);
     if (removedMeanwhile == null || !connection.session.shouldScan()) {
       return Long.MAX_VALUE;
     }
@@ -208,7 +209,7 @@ final class EntryCount {
     try {
       List<String> request = new ArrayList<>();
       for (OpaqueKey key : keys) {
-        request.add("show table " + name + " key " + KeyScan.formatKey(layout.keyType, key));
+        request.add("show table " + name + " key " + TableCommands.keyArgument(key));
       }
       request.addAll(commands);
       responses = admin.runAll(request);
@@ -216,7 +217,7 @@ final class EntryCount {
       connection.lock.lock();
     }
     connection.requireOpen();
-    if (tables.readNumber() != readNumber) {
+    if (tables.checks.number() != readNumber) {
       throw new IOException("a full read has started");
     }
     for (int i = 0; i < keys.size(); i++) {
@@ -241,7 +242,7 @@ final class EntryCount {
       mayHaveExpired &= remainingMs == 0;
     }
     if (mayHaveExpired) {
-      tables.dropFromMirror(key);
+      tables.mirrors.drop(key);
     }
   }
 
@@ -272,6 +273,6 @@ final class EntryCount {
   }
 
   private long nowMs() {
-    return tables.link.config.nowMs();
+    return tables.member.config.nowMs();
   }
 }

@@ -1,8 +1,10 @@
 package io.ssyncd.haproxy.link;
 
+import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.haproxy.table.TableMirror;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -30,6 +32,11 @@ public final class Evictions {
 
   /** The tables that have had a surplus since {@link #takeTablesInFlux}. */
   private Set<Scope> trimmed = new HashSet<>();
+
+  /** A cached result of {@link #evictableUpToMs}, and the mirror's changes at that time. */
+  private record Evictable(long upToMs, long changes) {}
+
+  private final Map<Scope, Evictable> evictable = new HashMap<>();
 
   /** Sets the {@code size} of the tables, which only the admin socket shows. */
   public void setSizeLimits(Map<Scope, Integer> limits) {
@@ -89,6 +96,31 @@ public final class Evictions {
     }
     trimmed.add(scope);
     return mirror.keysBeyondNewest((int) keep);
+  }
+
+  /**
+   * Returns the latest use of an entry that the table may have evicted, or {@link Long#MIN_VALUE}.
+   * Almost a whole table of entries must have been used after such an entry. The mirror keeps them
+   * until the next check, even if they have been evicted too.
+   */
+  long evictableUpToMs(TableMirror mirror) {
+    Scope scope = mirror.definition.scope();
+    if (!isEvicting(scope, mirror.size())) {
+      return Long.MIN_VALUE;
+    }
+    if (mirror.definition.layout().expireMs() == 0) {
+      return Long.MAX_VALUE;
+    }
+    int limit = sizeLimit(scope);
+    Evictable known = evictable.get(scope);
+    if (known == null || mirror.changes - known.changes() > limit / 20) {
+      known =
+          new Evictable(
+              mirror.lastUseAtRank(Math.max(1, (int) (limit * 0.8))) + LocalEntry.TIME_TOLERANCE_MS,
+              mirror.changes);
+      evictable.put(scope, known);
+    }
+    return known.upToMs();
   }
 
   /** Returns the tables that have evicted a large share of their entries since the last call. */

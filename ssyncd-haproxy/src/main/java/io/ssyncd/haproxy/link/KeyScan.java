@@ -19,8 +19,6 @@ import java.util.Deque;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Objects;
-import java.util.StringJoiner;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,7 +35,7 @@ import org.slf4j.LoggerFactory;
  *   <li>The table is summed or small, or its {@code peers} section has plain peers.
  *   <li>Too many keys would need a lookup, or one of them has no safe form as an argument.
  *   <li>A recent count looked up many keys and found no match.
- *   <li>A reload's transfer is outstanding, or cleared entries are pending in active-active mode.
+ *   <li>A reload's transfer is outstanding.
  * </ul>
  *
  * <p>It applies from 5,000 entries. Full reads then run only at a promotion, a reload, a handover
@@ -84,19 +82,22 @@ final class KeyScan implements Runnable {
 
   /** Needs the connection's lock. */
   KeyScan(PeerConnection connection) {
-    this.runtime = connection.runtime;
+    this.runtime = connection.member.runtime;
     this.connection = connection;
     this.tables = connection.session.tables;
-    this.replicatedTables = tables.onScanStarted();
-    this.readNumber = tables.readNumber();
-    this.transferOutstanding = tables.replaced.mayStillSend();
+    this.replicatedTables = tables.checks.onScanStarted();
+    this.readNumber = tables.checks.number();
+    this.transferOutstanding = tables.transfers.replaced.mayStillSend();
   }
 
   @Override
   public void run() {
     boolean listed = false;
     try (AdminSocket admin =
-        AdminSocket.open(runtime, connection.config.connector(), connection.config.adminSocket())) {
+        AdminSocket.open(
+            runtime,
+            connection.member.config.connector(),
+            connection.member.config.adminSocket())) {
       AdminSocket.PeersSection peers = admin.findConnectedSection();
       if (transferOutstanding && peers.transferStarted()) {
         // Only a full read shows the data that a late transfer has overwritten.
@@ -162,10 +163,10 @@ final class KeyScan implements Runnable {
   private void collectUnmirroredKeysAgain(Scope scope) throws IOException, InterruptedException {
     connection.lock.lock();
     try {
-      if (tables.readNumber() != readNumber) {
+      if (tables.checks.number() != readNumber) {
         throw new IOException("a full read has started");
       }
-      tables.unmirrored.onListingStarted(scope);
+      tables.checks.unmirrored.onListingStarted(scope);
       // The listing must show the entries that earlier erasures create.
       awaitBarrier(connection);
     } finally {
@@ -196,17 +197,17 @@ final class KeyScan implements Runnable {
     boolean expired =
         layout.expireMs() != 0 && (line.indexOf(" exp=0 ", end) > 0 || line.endsWith(" exp=0"));
     if (key.length > OpaqueKey.MAX_KEY_BYTES) {
-      tables.unmirrored.forget(scope);
+      tables.checks.unmirrored.forget(scope);
       return;
     }
-    if (tables.readNumber() != readNumber || unknown.size() > MAX_UNKNOWN_KEYS) {
+    if (tables.checks.number() != readNumber || unknown.size() > MAX_UNKNOWN_KEYS) {
       throw new IOException("a full read has started, or is needed");
     }
     OpaqueKey listed = new OpaqueKey(scope, Bytes.of(key));
-    if (!expired && tables.markAsSeen(listed)) {
+    if (!expired && tables.checks.markAsSeen(listed)) {
       return;
     }
-    tables.unmirrored.add(listed);
+    tables.checks.unmirrored.add(listed);
     // HAProxy reports an entry after its request. An erased entry has no server and is not
     // mirrored.
     if (!expired
@@ -239,40 +240,6 @@ final class KeyScan implements Runnable {
     return key.toByteArray();
   }
 
-  /** Converts a key to an argument of a command, or returns null if it has no safe form. */
-  static @Nullable String formatKey(KeyType type, OpaqueKey key) {
-    ByteBuffer bytes = ByteBuffer.wrap(key.key().toArray()).position(1);
-    return switch (type) {
-      case INTEGER -> Integer.toUnsignedString(bytes.getInt());
-      case IP, IPV6 -> {
-        StringJoiner address = new StringJoiner(type == KeyType.IP ? "." : ":");
-        while (bytes.hasRemaining()) {
-          address.add(
-              type == KeyType.IP
-                  ? Integer.toString(bytes.get() & 0xFF)
-                  : Integer.toHexString(bytes.getChar()));
-        }
-        yield address.toString();
-      }
-      case STRING -> {
-        String text = key.key().latin1().substring(1);
-        yield isPlain(text) ? AdminSocket.quote(text) : null;
-      }
-      case BINARY -> null;
-    };
-  }
-
-  /** Clients choose the keys. Those that could end a command are not sent, even in quotes. */
-  private static boolean isPlain(String key) {
-    for (int i = 0; i < key.length(); i++) {
-      char next = key.charAt(i);
-      if (next < ' ' || next > '~' || next == ';' || next == '\\' || next == '<') {
-        return false;
-      }
-    }
-    return !key.isEmpty();
-  }
-
   private static void unescape(String text, ByteArrayOutputStream to) {
     int at = 0;
     while (at < text.length()) {
@@ -294,7 +261,7 @@ final class KeyScan implements Runnable {
     connection.lock.lock();
     try {
       boolean matches = listed && awaitLiveUpdates();
-      if (tables.readNumber() != readNumber) {
+      if (tables.checks.number() != readNumber) {
         return;
       }
       if (matches && unknown.stream().allMatch(key -> tables.get(key) != null)) {
@@ -311,8 +278,8 @@ final class KeyScan implements Runnable {
 
   /** Waits until HAProxy and the mirrors have each other's updates. Needs the connection's lock. */
   static void awaitBarrier(PeerConnection connection) throws IOException, InterruptedException {
-    long barrier = connection.session.sendBarrier();
-    connection.await(() -> connection.session.hasPassed(barrier) && !connection.writing);
+    long barrier = connection.session.tables.out.sendBarrier();
+    connection.await(() -> connection.session.tables.out.hasPassed(barrier) && !connection.writing);
   }
 
   /** Returns false if the connection has ended, in which case the next one reads everything. */

@@ -1,6 +1,6 @@
 package io.ssyncd.haproxy.link;
 
-import io.ssyncd.haproxy.active.ClearedEntries;
+import io.ssyncd.haproxy.reconcile.ClearedEntries;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import java.util.HashMap;
@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Logs what became of the entries that an active-active HAProxy has lost, at most once a minute for
- * each table and outcome. Keys can be secret, so it only counts them. Thread-safe.
+ * Logs what became of the entries that HAProxy has lost, at most once a minute for each table and
+ * outcome. Keys can be secret, so it only counts them. Thread-safe.
  */
 final class LossLog {
   private static final long INTERVAL_MS = 60_000;
@@ -24,7 +24,7 @@ final class LossLog {
     NEARLY_FULL("the table was nearly full and may have evicted them"),
     SIZE_UNKNOWN("it cannot rule out an eviction without a working admin socket"),
     NEW_PROCESS("HAProxy or the daemon has just started or reloaded"),
-    IN_USE("another balancer still uses them"),
+    IN_USE("another balancer still has them"),
     UNCONFIRMED(
         "not every balancer confirmed the same loss within "
             + ClearedEntries.WINDOW_MS / 1000

@@ -1,21 +1,19 @@
 package io.ssyncd.haproxy.link;
 
-import io.ssyncd.haproxy.active.ChangeProposer;
-import io.ssyncd.haproxy.active.ClearedEntries.Loss;
-import io.ssyncd.haproxy.active.ClearedEntries.Vote;
 import io.ssyncd.haproxy.peers.Varint;
-import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.haproxy.reconcile.ClearedEntries;
+import io.ssyncd.haproxy.reconcile.ClearedEntries.Loss;
+import io.ssyncd.haproxy.reconcile.ClearedEntries.Vote;
+import io.ssyncd.haproxy.share.ChangeProposer;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.log.concurrent.Pacer;
 import io.ssyncd.node.peer.PeerEndpoints;
-import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import java.io.ByteArrayOutputStream;
-import java.io.IOException;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -26,30 +24,32 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Asks the other balancers once about all {@link ClearedEntries}, and carries out the decisions.
- * Only the leader deletes. Runs on a thread of its own.
+ * Runs on a thread of its own.
  *
  * <pre>
  * request:  2 | length | table's name | (length | key | ms since seen | ms since found)...
  * response: 2 | one index into {@link #VOTES} for each key, u8
  * </pre>
  *
- * <p>Any other response counts as no vote.
+ * <p>Any other response counts as no vote. Release 1.3.0 knows only the first three votes.
  */
 public final class LossPoll implements Runnable {
   /** The first byte of a request and of its response. */
   public static final byte REQUEST_TYPE = 2;
 
-  private static final List<Vote> VOTES = List.of(Vote.UNKNOWN, Vote.CLEARED, Vote.IN_USE);
+  private static final List<Vote> VOTES =
+      List.of(Vote.UNKNOWN, Vote.CLEARED, Vote.IN_USE, Vote.KEPT, Vote.ABSENT);
   private static final int MAX_KEY_BYTES_PER_REQUEST = 16 * 1024;
   private static final Duration TIMEOUT = Duration.ofSeconds(2);
   private static final Pacer PACER = new Pacer(3, Duration.ZERO, Duration.ofSeconds(10));
@@ -59,97 +59,124 @@ public final class LossPoll implements Runnable {
 
   private static final Logger log = LoggerFactory.getLogger(LossPoll.class);
 
-  private final MemberRuntime runtime;
-  private final HaproxyConfig config;
-  private final PeerConnection connection;
-  private final LocalTables tables;
+  private final MemberState member;
+  private final ClearedEntries cleared;
   private final ChangeProposer proposer;
 
   /** The members that have failed to respond, and must not delay the rest of this poll. */
   private final Set<String> silent = new HashSet<>();
 
-  LossPoll(PeerConnection connection) {
-    this.runtime = connection.runtime;
-    this.config = connection.config;
-    this.connection = connection;
-    this.tables = connection.session.tables;
-    this.proposer = Objects.requireNonNull(tables.proposer);
+  /** Whether a deletion had no room in the proposer's queue. */
+  private boolean refused;
+
+  private LossPoll(MemberState member) {
+    this.member = member;
+    this.cleared = member.cleared;
+    this.proposer = member.proposer;
+  }
+
+  /** Thread-safe. */
+  static void startIfDue(MemberState member) {
+    long nextMs = member.nextLossPollMs.get();
+    if (member.cleared.size() > 0
+        && member.proposer.hasReplica()
+        && member.config.nowMs() >= nextMs
+        && member.nextLossPollMs.compareAndSet(nextMs, Long.MAX_VALUE)) {
+      member.runtime.start("ssyncd-haproxy-losses", new LossPoll(member));
+    }
+  }
+
+  /**
+   * Polls on the caller's thread, and returns false if a deletion must be repeated after a commit.
+   */
+  static boolean runNow(MemberState member) throws InterruptedException {
+    LossPoll poll = new LossPoll(member);
+    poll.pollAll();
+    return !poll.refused;
   }
 
   @Override
   public void run() {
-    long startMs = config.nowMs();
-    connection.lock.lock();
+    long startMs = member.config.nowMs();
     try {
-      for (Iterator<OpaqueKey> keys : tables.cleared.keysByTable()) {
-        while (keys.hasNext()) {
-          pollNextKeys(keys);
-        }
-      }
-    } catch (PeerWriter.ConnectionClosedException e) {
-      log.debug("The next connection to HAProxy restores the cleared entries.", e);
+      pollAll();
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      long nowMs = config.nowMs();
-      connection.nextLossPollMs = nowMs + PACER.pauseMillis(nowMs - startMs);
-      connection.lock.unlock();
+      long nowMs = member.config.nowMs();
+      member.nextLossPollMs.set(nowMs + PACER.pauseMillis(nowMs - startMs));
     }
   }
 
-  private void pollNextKeys(Iterator<OpaqueKey> keysOfTable)
-      throws PeerWriter.ConnectionClosedException, InterruptedException {
+  private void pollAll() throws InterruptedException {
+    for (Iterator<OpaqueKey> keys : cleared.keysByTable()) {
+      while (keys.hasNext()) {
+        pollNextKeys(keys);
+      }
+    }
+  }
+
+  private void pollNextKeys(Iterator<OpaqueKey> keysOfTable) throws InterruptedException {
     ByteBuffer request = ByteBuffer.allocate(2 * MAX_KEY_BYTES_PER_REQUEST).put(REQUEST_TYPE);
     // A deletion names the record's last use before the votes, so it fails after a new ban.
     Map<OpaqueKey, Long> lastUses = new LinkedHashMap<>();
-    long nowMs = config.nowMs();
+    long nowMs = member.config.nowMs();
     while (keysOfTable.hasNext() && request.position() < MAX_KEY_BYTES_PER_REQUEST) {
       OpaqueKey key = keysOfTable.next();
-      Loss loss = tables.cleared.get(key);
-      if (loss != null) {
+      Loss loss = cleared.get(key);
+      SessionRecord record = proposer.state().get(key);
+      if (loss == null) {
+        continue;
+      }
+      if (record == null && !proposer.hasPendingChange(key)) {
+        // The other balancers may still need this one's vote for an entry that was never committed.
+        if (nowMs >= loss.deadlineMs()) {
+          cleared.forget(key);
+        }
+      } else if (loss.support() == ClearedEntries.Support.CONFIRMED) {
+        apply(key, loss.usedMs() + LocalEntry.CLOCK_JITTER_MS, List.of());
+      } else {
         if (lastUses.isEmpty()) {
           Varint.writeBytes(Bytes.utf8(key.scopeName()), request);
         }
-        SessionRecord record = proposer.state().get(key);
-        lastUses.put(key, record == null ? 0 : record.usedMs());
+        lastUses.put(key, record == null ? loss.usedMs() : record.usedMs());
         Varint.writeBytes(key.key(), request);
         Varint.write(Math.max(0, nowMs - loss.seenMs()), request);
         Varint.write(Math.max(0, nowMs - loss.foundMs()), request);
       }
     }
-    if (lastUses.isEmpty()) {
+    PeerEndpoints peers = member.peers;
+    if (lastUses.isEmpty() || peers == null) {
       return;
     }
     List<ByteBuffer> responses = new ArrayList<>();
-    connection.lock.unlock();
-    try {
-      for (String member : proposer.otherBalancers()) {
-        responses.add(
-            ask(member, Arrays.copyOf(request.array(), request.position()), lastUses.size()));
-      }
-    } finally {
-      connection.lock.lock();
+    for (String other : new TreeSet<>(peers.otherBalancers())) {
+      responses.add(
+          ask(peers, other, Arrays.copyOf(request.array(), request.position()), lastUses.size()));
     }
-    connection.requireOpen();
     lastUses.forEach(
         (key, usedMs) -> apply(key, usedMs, responses.stream().map(LossPoll::readVote).toList()));
   }
 
   /** Returns the member's votes, or an empty buffer. */
-  private ByteBuffer ask(String member, byte[] request, int keys) throws InterruptedException {
-    PeerEndpoints peers = tables.link.peers;
+  private ByteBuffer ask(PeerEndpoints peers, String other, byte[] request, int keys)
+      throws InterruptedException {
+    if (!peers.reachableBalancers().contains(other)) {
+      byte[] votes = new byte[keys];
+      Arrays.fill(votes, (byte) VOTES.indexOf(Vote.ABSENT));
+      return ByteBuffer.wrap(votes);
+    }
     try {
-      if (peers != null
-          && !silent.contains(member)
-          && peers.reachableBalancers().contains(member)) {
-        byte[] response = runtime.await(peers.request(member, request), TIMEOUT);
-        if (response.length == 1 + keys && response[0] == REQUEST_TYPE) {
-          return ByteBuffer.wrap(response, 1, keys);
-        }
+      byte[] response =
+          silent.contains(other)
+              ? new byte[0]
+              : member.runtime.await(peers.request(other, request), TIMEOUT);
+      if (response.length == 1 + keys && response[0] == REQUEST_TYPE) {
+        return ByteBuffer.wrap(response, 1, keys);
       }
     } catch (ExecutionException | TimeoutException e) {
-      log.debug("{} did not say which entries it has lost: {}", member, e.toString());
-      silent.add(member);
+      log.debug("{} did not say which entries it has lost: {}", other, e.toString());
+      silent.add(other);
     }
     return ByteBuffer.allocate(0);
   }
@@ -160,52 +187,85 @@ public final class LossPoll implements Runnable {
   }
 
   private void apply(OpaqueKey key, long usedMs, List<Vote> votes) {
-    switch (tables.cleared.decide(key, votes, config.nowMs())) {
+    Loss loss = cleared.get(key);
+    if (loss == null) {
+      return;
+    }
+    switch (cleared.decide(key, votes, member.config.nowMs())) {
       case WAIT -> {}
       case DELETE -> {
-        if (usedMs != 0 && proposer.isLeader()) {
-          // If the queue is full, the next poll retries.
-          boolean unused = proposer.expire(key, usedMs);
+        proposer.discard(key, loss);
+        // If the queue is full, the next poll retries.
+        refused |= !proposer.remove(key, usedMs, /* evicted= */ false);
+        if (!loss.absent() && proposer.state().get(key) == null) {
+          member.onOutdated(key);
         }
       }
-      case RESTORE -> tables.restore(key, LossLog.Outcome.IN_USE);
-      case GIVE_UP -> {
-        tables.restore(key, LossLog.Outcome.UNCONFIRMED);
-        tables.cleared.forget(key);
-      }
+      case RESTORE -> restore(key, loss, LossLog.Outcome.IN_USE);
+      case GIVE_UP -> restore(key, loss, LossLog.Outcome.UNCONFIRMED);
     }
   }
 
-  /** Returns this balancer's votes, or an empty response if it cannot vote now. */
-  static byte[] respond(PeerConnection connection, byte[] request, long nowMs) {
+  private void restore(OpaqueKey key, Loss loss, LossLog.Outcome reason) {
+    if (loss.absent()) {
+      member.lossLog.count(key, reason);
+      member.onOutdated(key);
+    }
+  }
+
+  /**
+   * Returns this balancer's votes, or an empty response to a malformed request.
+   *
+   * @param connection null while HAProxy is not connected
+   * @param unreachable whether that has lasted longer than a reload
+   */
+  static byte[] respond(
+      MemberState member,
+      @Nullable PeerConnection connection,
+      boolean unreachable,
+      byte[] request) {
+    boolean locked = false;
     try {
-      if (connection.lock.tryLock(LOCK_TIMEOUT_MS, TimeUnit.MILLISECONDS)) {
-        try {
-          connection.requireOpen();
-          return vote(connection.session.tables, ByteBuffer.wrap(request).position(1), nowMs);
-        } finally {
-          connection.lock.unlock();
-        }
-      }
-    } catch (IOException | BufferUnderflowException | IllegalArgumentException e) {
+      locked =
+          connection != null && connection.lock.tryLock(LOCK_TIMEOUT_MS, TimeUnit.MILLISECONDS);
+      LocalTables tables = locked && connection != null ? connection.session.tables : null;
+      return vote(
+          member,
+          tables != null && tables.isWritten() && !tables.isClosed() ? tables : null,
+          unreachable,
+          ByteBuffer.wrap(request).position(1));
+    } catch (BufferUnderflowException | IllegalArgumentException e) {
       log.debug("This member cannot vote on lost entries ({}).", e.getClass().getName());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
+    } finally {
+      if (locked && connection != null) {
+        connection.lock.unlock();
+      }
     }
     return new byte[0];
   }
 
-  private static byte[] vote(LocalTables tables, ByteBuffer request, long nowMs) {
+  private static byte[] vote(
+      MemberState member, @Nullable LocalTables tables, boolean unreachable, ByteBuffer request) {
     ByteArrayOutputStream response = new ByteArrayOutputStream();
     response.write(REQUEST_TYPE);
+    long nowMs = member.config.nowMs();
     Scope scope = new Scope(Kind.HAPROXY, Varint.readBytes(request).latin1());
     while (request.hasRemaining()) {
       OpaqueKey key = new OpaqueKey(scope, Varint.readBytes(request));
       long seenMs = nowMs - Varint.read(request);
       long foundMs = nowMs - Varint.read(request);
-      LocalEntry local = tables.get(key);
-      long usedMs = local != null && local.isLive() ? local.entry().usedMs() : 0;
-      response.write(VOTES.indexOf(tables.cleared.vote(key, usedMs, seenMs, foundMs, nowMs)));
+      LocalEntry local = tables == null ? null : tables.get(key);
+      Vote vote = unreachable ? Vote.ABSENT : Vote.UNKNOWN;
+      if (member.cleared.confirms(key, nowMs)) {
+        vote = Vote.CLEARED;
+      } else if (tables != null && local != null && tables.checks.completedSinceMs() > foundMs) {
+        vote = local.isLive() && local.entry().usedMs() > seenMs ? Vote.IN_USE : Vote.KEPT;
+      } else if (tables != null && local != null) {
+        tables.checks.requestCheckAfter(foundMs);
+      }
+      response.write(VOTES.indexOf(vote));
     }
     return response.toByteArray();
   }

@@ -1,17 +1,19 @@
 package io.ssyncd.haproxy.link;
 
-import io.ssyncd.haproxy.active.ConflictResolver;
+import io.ssyncd.haproxy.admin.TableCommands;
 import io.ssyncd.haproxy.peers.StickEntry;
+import io.ssyncd.haproxy.reconcile.Action;
 import io.ssyncd.haproxy.table.LocalEntry;
-import io.ssyncd.haproxy.table.TableMirror;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
-import io.ssyncd.session.SessionKey;
-import io.ssyncd.table.TableView;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Iterator;
-import java.util.Objects;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PeerWriter implements AutoCloseable {
   private static final long RECENT_READ_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
+
+  private static final Duration BASES_TIMEOUT = Duration.ofSeconds(10);
 
   private final PeerConnection connection;
   private final PeerSession session;
@@ -60,7 +64,7 @@ public final class PeerWriter implements AutoCloseable {
       connection.lock.unlock();
       throw e;
     }
-    connection.pollUpdates();
+
     connection.acknowledge();
     connection.writing = true;
     return new PeerWriter(connection, /* mayBlock= */ true);
@@ -71,7 +75,7 @@ public final class PeerWriter implements AutoCloseable {
     if (!connection.lock.tryLock()) {
       return null;
     }
-    connection.pollUpdates();
+
     if (connection.acceptsWriteAtOnce()) {
       return new PeerWriter(connection, /* mayBlock= */ false);
     }
@@ -118,12 +122,13 @@ public final class PeerWriter implements AutoCloseable {
     int excess = entryCount(scope) - limit;
     return excess > limit / 100
         || (excess >= 0
-            && session.nanosSinceLastRead(connection.runtime.nanoTime()) > RECENT_READ_NANOS);
+            && session.schedule.nanosSinceLastRead(connection.member.runtime.nanoTime())
+                > RECENT_READ_NANOS);
   }
 
-  /** Returns whether this leader has queued the deletion of a record that HAProxy has lost. */
-  public boolean isBeingDeleted(SessionKey key) {
-    return connection.publisher.isBeingDeleted(key);
+  /** Returns the keys that have uncommitted changes. */
+  public List<OpaqueKey> pendingKeys() {
+    return connection.member.proposer.pendingKeys();
   }
 
   /** Returns the keys that a local table has now. */
@@ -132,56 +137,42 @@ public final class PeerWriter implements AutoCloseable {
   }
 
   /**
-   * Sends an entry that has the local table's layout.
+   * Decides about a key, and proposes what the cluster lacks. The caller must {@link #put} or
+   * {@link #erase} the entry.
    *
-   * @param before the result of {@link #get} for the entry's key
-   * @param nowMs the current time, from which the entry's remaining lifetime is calculated
-   * @param origin {@code SENT}, or {@code LIVE} for an entry with data of local clients that must
-   *     still be replicated
+   * @param local the result of {@link #get}
+   * @param record the key's record if HAProxy lacks the entry, or null to look it up
+   * @param propose false if nothing may change
    */
-  public void put(
-      StickEntry entry, @Nullable LocalEntry before, long nowMs, LocalEntry.Origin origin)
-      throws IOException, InterruptedException {
-    TableMirror mirror = tables().mirror(entry.key().scope());
-    session.encoder.replace(
-        mirror.definition, before == null ? null : before.entry(), entry, nowMs);
-    tables().put(mirror, new LocalEntry(entry, origin));
-    tables().onWrite(before, entry);
-    afterChange(entry.key(), before, entry);
+  public Action reconcile(
+      OpaqueKey key, @Nullable LocalEntry local, @Nullable StickEntry record, boolean propose) {
+    return tables().reconciler.reconcile(key, local, record, propose);
   }
 
   /**
-   * Replicates a local version that has prevailed over a record. Its last use changed nothing at
-   * the time, so it may never have been published.
+   * Sends an entry that has the local table's layout and server ID.
+   *
+   * @param before the result of {@link #get} for the entry's key
+   * @param action the action that asks for the write
    */
-  public void publishIfNewer(LocalEntry local, StickEntry replicated) {
-    StickEntry entry = local.entry();
-    if (entry.usedMs() > replicated.usedMs()
-        && !entry.hasSameDecisionsAs(replicated.convertTo(entry.layout(), entry))) {
-      connection.publisher.put(entry);
+  public void put(StickEntry entry, @Nullable LocalEntry before, Action action)
+      throws IOException, InterruptedException {
+    tables().out.put(entry, before, EntryReconciler.originOfWrite(action, before));
+    if (!session.encoder.hasSpace()) {
+      connection.sendWhatFits();
+      await(session.encoder::hasSpace);
     }
   }
 
-  /** See {@link io.ssyncd.haproxy.table.ChangePublisher#forwardFromOutage}. */
-  public boolean forwardFromOutage(LocalEntry local, TableView state) {
-    return connection.publisher.forwardFromOutage(local, state);
-  }
-
-  /** Blanks an entry, and returns whether HAProxy had it. */
-  public boolean erase(OpaqueKey key) throws IOException, InterruptedException {
+  /** Has an entry deleted by the next {@link #flush}, and returns whether HAProxy had it. */
+  public boolean erase(OpaqueKey key) {
     LocalEntry local = get(key);
-    if (local == null || !local.isErasable()) {
-      return false;
+    if (local != null) {
+      tables().out.erase(local.entry());
+    } else if (tables().layout(key.scope()) != null) {
+      connection.member.erasures.add(key, Erasures.Reason.PURGED_UNSEEN, 0);
     }
-    if (tables().onErase(key)) {
-      // HAProxy lacks the entry. A blank one could overwrite a new ban.
-      tables().remove(key);
-      return true;
-    }
-    session.encoder.blank(tables().mirror(key.scope()).definition, key);
-    tables().remove(key);
-    afterChange(key, local, null);
-    return true;
+    return local != null && !(local.mayBeRemnant() && TableCommands.keyArgument(key) == null);
   }
 
   /** Zeroes a key of a summed table, and returns whether any balancer had counted it. */
@@ -189,35 +180,6 @@ public final class PeerWriter implements AutoCloseable {
     boolean counted = tables().summed().reset(key, session.encoder);
     await(session.encoder::hasSpace);
     return counted;
-  }
-
-  /**
-   * Returns the version that an active-active HAProxy should have, or null if it should have none.
-   * Proposes what the cluster does not know of the entry yet.
-   */
-  public @Nullable StickEntry resolve(LocalEntry local) {
-    return Objects.requireNonNull(tables().conflicts).resolve(local);
-  }
-
-  /** Applies an active-active member's uncommitted changes to an entry that HAProxy lacks. */
-  public @Nullable StickEntry withPendingChanges(StickEntry replicated) {
-    return Objects.requireNonNull(tables().proposer).expected(replicated);
-  }
-
-  private void afterChange(OpaqueKey key, @Nullable LocalEntry before, @Nullable StickEntry after)
-      throws IOException, InterruptedException {
-    ConflictResolver conflicts = tables().conflicts;
-    if (conflicts != null) {
-      conflicts.onWrite(key, before, after, session.nextBarrier());
-    }
-    connection.publisher.discardDeferred(key);
-    if (session.isReading()) {
-      tables().onWrittenDuringRead(key);
-    }
-    if (!session.encoder.hasSpace()) {
-      connection.sendWhatFits();
-      await(session.encoder::hasSpace);
-    }
   }
 
   /** Lets the link handle live updates and heartbeats. Call every few milliseconds. */
@@ -261,55 +223,77 @@ public final class PeerWriter implements AutoCloseable {
     if (!mayBlock) {
       connection.sendAtOnce();
     } else if (!session.isReading()) {
-      long barrier = session.sendBarrier();
-      await(() -> session.hasPassed(barrier));
+      await(connection.member.erasures::isSettled);
+      long barrier = tables().out.sendBarrier();
+      await(() -> tables().out.hasPassed(barrier));
     }
   }
 
-  /** Reads all entries from HAProxy, without deleting missing ones from the cluster. */
+  /** Reads all entries from HAProxy. No loss that this read finds is deleted without a poll. */
   public void readAll() throws IOException, InterruptedException {
-    read(/* mayDelete= */ false);
+    read(/* periodic= */ false);
   }
 
-  /** Runs the periodic read now. On the leader, missing entries count as deleted. */
+  /** Runs the periodic read now. */
   public void refresh() throws IOException, InterruptedException {
-    read(/* mayDelete= */ session.isAbsenceDeletion());
+    read(/* periodic= */ true);
   }
 
   /**
-   * Queues the deletions and counters that this leader has not replicated yet. Returns false if the
-   * ingest queue could not take all deletions.
+   * Waits for the previous daemon's records, if they are the bases. Call before the first write.
    */
-  public boolean queuePendingChanges() throws IOException, InterruptedException {
-    refresh();
-    connection.publisher.flushDeferred();
-    return !tables().hasRefusedDeletions();
-  }
-
-  /**
-   * Deletes the entries that the previous process lost after its last read. Call before the first
-   * write, once the tables' sizes are set and the reload's transfer is proven complete.
-   */
-  public void deleteEntriesClearedBeforeReload() throws IOException, InterruptedException {
-    awaitEndOfRead();
-    if (tables().expectEntriesOfPredecessor()) {
-      read(/* mayDelete= */ true);
+  public void awaitBases() throws IOException, InterruptedException {
+    CompletableFuture<?> loading = tables().ancestry.loading();
+    if (loading != null && !loading.isDone() && !runUnlocked(() -> awaitDone(loading))) {
+      throw new IOException("the Raft log has not been read yet");
     }
   }
 
-  private void read(boolean mayDelete) throws IOException, InterruptedException {
+  private boolean awaitDone(CompletableFuture<?> future) throws InterruptedException {
+    try {
+      connection.member.runtime.await(future, BASES_TIMEOUT);
+      return true;
+    } catch (ExecutionException | TimeoutException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Finds the entries that {@code clear table} removed before this connection. Call before the
+   * first write, once the tables' sizes are set.
+   *
+   * @param transferComplete whether the admin socket shows a complete transfer
+   */
+  public void findEarlierLosses(boolean transferComplete) throws IOException, InterruptedException {
     awaitEndOfRead();
-    session.startRead(mayDelete);
+    LocalTables tables = tables();
+    tables.ancestry.decide(transferComplete);
+    tables.observer.expectation =
+        tables.hasFullWriteStarted()
+            ? Ancestry.Expectation.NONE
+            : tables.ancestry.expectMissingEntries();
+    try {
+      if (tables.observer.expectation != Ancestry.Expectation.NONE) {
+        refresh();
+      }
+    } finally {
+      tables.observer.expectation = Ancestry.Expectation.NONE;
+    }
+  }
+
+  private void read(boolean periodic) throws IOException, InterruptedException {
+    awaitEndOfRead();
+    session.startRead(periodic);
     awaitEndOfRead();
   }
 
   /** Like {@link #refresh}, but also lists expired entries, which HAProxy 2.6 and 3.0 still use. */
   public void refreshIncludingExpired() throws IOException, InterruptedException {
-    tables().keepsExpired = true;
+    tables().observer.keepsExpired = true;
     try {
       refresh();
     } finally {
-      tables().keepsExpired = false;
+      tables().observer.keepsExpired = false;
     }
   }
 

@@ -75,8 +75,9 @@ final class ReplacedProcesses {
   void onTransferMissing() {
     for (Replaced each : newestFirst) {
       each.mayStillSend |=
-          !each.tables.connectionRefused
-              && runtime.nanoTime() - each.tables.lastContactNanos >= MAX_OBSERVED_GAP_NANOS;
+          !each.tables.process.connectionRefused
+              && runtime.nanoTime() - each.tables.process.lastContactNanos
+                  >= MAX_OBSERVED_GAP_NANOS;
     }
   }
 

@@ -52,6 +52,11 @@ public enum DataType {
     return this == SERVER_ID || this == GPT0 || this == GPT;
   }
 
+  /** Returns whether only rules count this value, so that its first increment is often a ban. */
+  public boolean isGeneralPurposeCounter() {
+    return this == GPC0 || this == GPC1 || this == GPC;
+  }
+
   /** Returns whether the values of several balancers can be added. */
   public boolean isCounter() {
     return !isTag() && this != SERVER_KEY && this != CONN_CUR;

@@ -35,6 +35,11 @@ public final class PeerEncoder {
     return pending.position() < BUFFER_BYTES / 4;
   }
 
+  /** Returns whether an entry that cannot wait may use a part of the reserved space. */
+  public boolean hasReserve() {
+    return pending.position() < BUFFER_BYTES / 2;
+  }
+
   public void control(int code) {
     if (pending.remaining() < Short.BYTES) {
       throw new IllegalArgumentException("the peer sends requests but reads no responses");

@@ -23,18 +23,33 @@ public final class StickEntry {
    */
   public final long[] values;
 
+  /** The result of {@link #versionAt} for each of the {@link #values}, or null if all are 0. */
+  private final long @Nullable [] versions;
+
   public StickEntry(OpaqueKey key, TableLayout layout, long usedMs, Bytes server, long[] values) {
     this(key, layout, usedMs, server, 0, values);
   }
 
   public StickEntry(
       OpaqueKey key, TableLayout layout, long usedMs, Bytes server, int serverId, long[] values) {
+    this(key, layout, usedMs, server, serverId, values, null);
+  }
+
+  private StickEntry(
+      OpaqueKey key,
+      TableLayout layout,
+      long usedMs,
+      Bytes server,
+      int serverId,
+      long[] values,
+      long @Nullable [] versions) {
     this.key = key;
     this.layout = layout;
     this.usedMs = usedMs;
     this.server = server;
     this.serverId = serverId;
     this.values = values;
+    this.versions = versions;
   }
 
   /** Returns an entry without a server that has only zeros. */
@@ -78,14 +93,16 @@ public final class StickEntry {
   }
 
   public StickEntry withServerId(int id) {
-    return id == serverId ? this : new StickEntry(key, layout, usedMs, server, id, values);
+    return id == serverId
+        ? this
+        : new StickEntry(key, layout, usedMs, server, id, values, versions);
   }
 
   /** Returns this entry with the other one's server, or without a server if that is null. */
   public StickEntry withServerOf(@Nullable StickEntry other) {
     return other == null
-        ? new StickEntry(key, layout, usedMs, Bytes.EMPTY, values)
-        : new StickEntry(key, layout, usedMs, other.server, other.serverId, values);
+        ? new StickEntry(key, layout, usedMs, Bytes.EMPTY, 0, values, versions)
+        : new StickEntry(key, layout, usedMs, other.server, other.serverId, values, versions);
   }
 
   public boolean isExpiredAt(long nowMs) {
@@ -94,11 +111,58 @@ public final class StickEntry {
 
   /** Returns whether the entry has no server and only zeros. */
   public boolean isBlank() {
-    return server.length() == 0 && Arrays.stream(values).allMatch(value -> value == 0);
+    return server.length() == 0 && isZero(values);
+  }
+
+  /**
+   * Returns false for a mere sticky session. Any other entry can be a ban, if only for {@code
+   * in_table}.
+   */
+  public boolean mayBeBan() {
+    return server.length() == 0 || blank(key, layout, usedMs).lacksValueOf(this);
+  }
+
+  /** Returns a hash of what {@link #hasSameDecisionsAs} compares. */
+  public long hashOfDecisions() {
+    long hash = server.hashCode();
+    for (TableLayout.Field field : layout.fieldArray) {
+      for (int i = field.offset(); i < field.end() && !field.type().isRate(); i++) {
+        hash = hash * 1_000_003 + (field.type().isTag() ? values[i] : Long.signum(values[i]));
+      }
+    }
+    return hash;
   }
 
   public StickEntry withUsedMs(long newUsedMs) {
-    return new StickEntry(key, layout, newUsedMs, server, serverId, values);
+    return new StickEntry(key, layout, newUsedMs, server, serverId, values, versions);
+  }
+
+  /**
+   * Orders the decisions about one value. A decision changes a tag, or lowers a counter or a rate.
+   * Its version is its cluster time in milliseconds, but always above the version that it replaced.
+   * The result is 0 if there was no decision, and in an entry that comes from HAProxy.
+   */
+  public long versionAt(int index) {
+    return versions == null ? 0 : versions[index];
+  }
+
+  public boolean hasSameVersionsAs(StickEntry other) {
+    return Arrays.equals(versions, other.versions);
+  }
+
+  /** Returns this entry with other numbers. Neither array may change afterwards. */
+  public StickEntry withValues(long[] newValues, long[] newVersions) {
+    return new StickEntry(
+        key, layout, usedMs, server, serverId, newValues, isZero(newVersions) ? null : newVersions);
+  }
+
+  private static boolean isZero(long[] numbers) {
+    for (long number : numbers) {
+      if (number != 0) {
+        return false;
+      }
+    }
+    return true;
   }
 
   /**
@@ -111,15 +175,20 @@ public final class StickEntry {
       return this;
     }
     long[] converted = existing == null ? new long[target.valueCount] : existing.values.clone();
+    long[] convertedVersions = new long[target.valueCount];
     for (TableLayout.Field to : target.fields) {
       TableLayout.Field from = layout.field(to.type());
       boolean isPosition = to.type() == DataType.SERVER_ID && target.storesServer;
       if (from != null && from.periodMs() == to.periodMs() && !isPosition) {
         int count = Math.min(from.elements(), to.elements()) * to.type().width();
         System.arraycopy(values, from.offset(), converted, to.offset(), count);
+        if (versions != null) {
+          System.arraycopy(versions, from.offset(), convertedVersions, to.offset(), count);
+        }
       }
     }
-    return new StickEntry(key, target, usedMs, server, converted);
+    return new StickEntry(key, target, usedMs, server, converted)
+        .withValues(converted, convertedVersions);
   }
 
   /**
@@ -196,6 +265,24 @@ public final class StickEntry {
     return differenceFrom(other) != Difference.SERVER_OR_TAG
         && !lacksValueOf(other)
         && !other.lacksValueOf(this);
+  }
+
+  /**
+   * Returns whether a tag or a version differs, or a general-purpose counter is 0 in only one
+   * entry.
+   */
+  public boolean differsInABan(StickEntry other) {
+    for (TableLayout.Field field : layout.fieldArray) {
+      DataType type = field.type();
+      for (int i = field.offset(); i < field.end(); i++) {
+        if (type.isTag()
+            ? values[i] != other.values[i]
+            : type.isGeneralPurposeCounter() && (values[i] == 0) != (other.values[i] == 0)) {
+          return true;
+        }
+      }
+    }
+    return !hasSameVersionsAs(other);
   }
 
   /** Returns whether a tag or a counter is 0 in this entry, but not in the other one. */

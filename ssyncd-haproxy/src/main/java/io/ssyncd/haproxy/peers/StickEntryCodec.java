@@ -13,12 +13,14 @@ import org.jspecify.annotations.Nullable;
  * Converts stick-table entries to and from replicated records. A value has this stored format:
  *
  * <pre>
- * n u16 | header[n] | numbers
+ * n u16 | header[n] | numbers | (index | version)...
  * header: version u8 = 1 | {@link TableLayout#encoded} | length | server
  * </pre>
  *
  * <p>Lengths and numbers are {@link Varint}s. The start of a rate's period is stored as its signed
- * (zigzag) distance from the last use. The cluster counts and expires records by their header.
+ * (zigzag) distance from the last use. The cluster counts and expires records by their header. Only
+ * the numbers with a {@linkplain StickEntry#versionAt version} list it. Release 1.3.0 ignores and
+ * drops the versions.
  */
 public final class StickEntryCodec {
   static final int MAX_SERVER_BYTES = 1024;
@@ -30,13 +32,49 @@ public final class StickEntryCodec {
   public record Header(TableLayout layout, Bytes server) {}
 
   public static OpaqueRecord encode(StickEntry entry) {
-    Bytes layout = entry.layout().encoded;
-    ByteBuffer to = ByteBuffer.allocate(Short.BYTES + 1 + layout.length() + maxDataBytes(entry));
-    layout.writeTo(to.position(Short.BYTES).put((byte) VERSION));
+    ByteBuffer to = ByteBuffer.allocate(maxBytes(entry));
+    writeHeaderAndValues(entry, to);
+    writeVersions(entry, to);
+    return new OpaqueRecord(entry.key(), entry.usedMs(), Bytes.of(to.array(), 0, to.position()));
+  }
+
+  /** Returns an upper bound of the size of an entry's value. */
+  public static int maxBytes(StickEntry entry) {
+    return Short.BYTES
+        + 1
+        + entry.layout().encoded.length()
+        + maxDataBytes(entry)
+        + entry.values.length * (Short.BYTES + Varint.MAX_BYTES);
+  }
+
+  /** Writes a value without its versions to an empty buffer. */
+  public static void writeHeaderAndValues(StickEntry entry, ByteBuffer to) {
+    entry.layout().encoded.writeTo(to.position(Short.BYTES).put((byte) VERSION));
     Varint.writeBytes(entry.server(), to);
     to.putShort(0, (short) (to.position() - Short.BYTES));
     writeValues(entry, to);
-    return new OpaqueRecord(entry.key(), entry.usedMs(), Bytes.of(to.array(), 0, to.position()));
+  }
+
+  public static void writeVersions(StickEntry entry, ByteBuffer to) {
+    for (int i = 0; i < entry.values.length; i++) {
+      if (entry.versionAt(i) != 0) {
+        Varint.write(i, to);
+        Varint.write(entry.versionAt(i), to);
+      }
+    }
+  }
+
+  /** Gives an entry the versions that fill the rest of the buffer. */
+  public static StickEntry readVersions(StickEntry entry, ByteBuffer from) {
+    if (!from.hasRemaining()) {
+      return entry;
+    }
+    long[] versions = new long[entry.values.length];
+    while (from.hasRemaining()) {
+      versions[Varint.read(from, 0, versions.length - 1, "the index of a version")] =
+          Varint.read(from);
+    }
+    return entry.withValues(entry.values, versions);
   }
 
   public static int maxDataBytes(StickEntry entry) {
@@ -55,7 +93,8 @@ public final class StickEntryCodec {
     }
     ByteBuffer from = ByteBuffer.wrap(opaque.value().toArray());
     try {
-      return readData(opaque.key(), readLayout(from, likelyLayout), opaque.usedMs(), from);
+      return readVersions(
+          readData(opaque.key(), readLayout(from, likelyLayout), opaque.usedMs(), from), from);
     } catch (BufferUnderflowException | IllegalArgumentException unreadable) {
       return null;
     }

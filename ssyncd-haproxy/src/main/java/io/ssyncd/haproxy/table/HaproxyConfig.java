@@ -2,7 +2,7 @@ package io.ssyncd.haproxy.table;
 
 import io.ssyncd.haproxy.admin.AdminAddress;
 import io.ssyncd.haproxy.peers.Connector;
-import io.ssyncd.haproxy.peers.StickEntry;
+import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.source.nft.MapGlobs;
 import java.net.SocketAddress;
@@ -77,11 +77,10 @@ public record HaproxyConfig(
     return !summedTables.isEmpty();
   }
 
-  /** Returns whether a use is late enough to be replicated although no data has changed. */
-  public boolean needsRefresh(StickEntry entry, StickEntry replicated) {
-    long expireMs = entry.layout().expireMs();
-    return entry.usedMs() - replicated.usedMs()
-        > (expireMs == 0 ? REFRESH_WITHOUT_EXPIRY_MS : expireMs * refreshPercent / 100);
+  /** Returns how far a use must follow its record to be committed although no data has changed. */
+  public long refreshMs(TableLayout layout) {
+    long expireMs = layout.expireMs();
+    return expireMs == 0 ? REFRESH_WITHOUT_EXPIRY_MS : expireMs * refreshPercent / 100;
   }
 
   /** Returns the time for local entries. Like HAProxy's own timers, it ignores clock steps. */

@@ -42,6 +42,16 @@ public final class TableMirror {
   /** When HAProxy last reported a use of one of the table's entries. */
   public long lastUseMs;
 
+  /**
+   * An entry with an earlier last use may outlive its expiry. HAProxy schedules the removal of a
+   * peer's entry for a whole {@code expire} after it arrived, and its lookups ignore the shorter
+   * lifetime.
+   */
+  public long lateArrivalMs;
+
+  /** Counts the calls of {@link #put}. */
+  public long changes;
+
   /** Most changes follow a lookup of the same key, whose hash they reuse. */
   private @Nullable HashedKey lastLookup;
 
@@ -88,6 +98,7 @@ public final class TableMirror {
   @SuppressWarnings("EnumOrdinal") // The packed form never leaves this process.
   public void put(LocalEntry local) {
     StickEntry entry = local.entry();
+    changes++;
     oldestUseMs = Math.min(oldestUseMs, entry.usedMs());
     mayHaveSentEntries |= local.origin() == LocalEntry.Origin.SENT;
     HashedKey key = lastLookup;

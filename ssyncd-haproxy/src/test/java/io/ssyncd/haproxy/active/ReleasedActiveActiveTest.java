@@ -12,6 +12,7 @@ import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.peers.TestEntries;
+import io.ssyncd.haproxy.reconcile.StickChange;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.internal.HostClock;
 import io.ssyncd.node.peer.PeerEndpoints;
@@ -21,6 +22,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.source.nft.MapGlobs;
+import io.ssyncd.testkit.InMemoryReplicatedState;
 import io.ssyncd.testkit.release.EarlierReleases;
 import io.ssyncd.testkit.release.RecordedBytes;
 import java.io.IOException;
@@ -92,14 +94,22 @@ class ReleasedActiveActiveTest {
   }
 
   private static @Nullable Mutation decide(Bytes proposal, @Nullable OpaqueRecord held) {
-    return StickChange.decide(new OpaqueRecord(KEY, NOW_MS, proposal), held, STICKY);
+    return StickChange.decide(
+        new OpaqueRecord(KEY, NOW_MS, proposal),
+        held,
+        new InMemoryReplicatedState().table(),
+        STICKY);
   }
 
   private static Map<String, Bytes> encodeSamples() throws Exception {
     Map<String, Bytes> samples = new TreeMap<>();
     samples.put("entry", StickEntryCodec.encode(AFTER).value());
-    samples.put("proposal-new", new StickChange(AFTER, null).encode().value());
-    samples.put("proposal-change", new StickChange(AFTER, BEFORE).encode().value());
+    samples.put(
+        "proposal-new",
+        new StickChange(AFTER, null, false, StickChange.NEVER_VOID).encode().value());
+    samples.put(
+        "proposal-change",
+        new StickChange(AFTER, BEFORE, false, StickChange.NEVER_VOID).encode().value());
     try (Balancer sender = new Balancer()) {
       synchronized (sender.store) {
         sender.store.put(

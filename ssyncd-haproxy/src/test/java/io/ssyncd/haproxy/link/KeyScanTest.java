@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.admin.TableCommands;
 import io.ssyncd.haproxy.peers.KeyType;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
@@ -16,17 +17,10 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.provider.ValueSource;
 
 class KeyScanTest {
   private static OpaqueKey keyOf(KeyType type, String listed) throws IOException {
     return new OpaqueKey(new Scope(Kind.HAPROXY, "shop"), Bytes.of(KeyScan.parseKey(type, listed)));
-  }
-
-  @ParameterizedTest
-  @ValueSource(strings = {"", "a;b", "a\\\\", "a<<", "a\\nb", "a\\x00", "\\xFF"})
-  void doesNotLookUpAKeyThatCouldEndACommand(String listed) throws IOException {
-    assertThat(KeyScan.formatKey(KeyType.STRING, keyOf(KeyType.STRING, listed))).isNull();
   }
 
   @Tag("haproxy")
@@ -48,7 +42,8 @@ class KeyScanTest {
       haproxy.command("set table shop key " + AdminSocket.quote(text) + " data.gpc0 7");
 
       assertThat(
-              haproxy.command("show table shop key " + KeyScan.formatKey(type, keyOf(type, text))))
+              haproxy.command(
+                  "show table shop key " + TableCommands.keyArgument(keyOf(type, text))))
           .contains("gpc0=7");
     }
   }

@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.model;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.haproxy.InMemoryChannel;
 import io.ssyncd.haproxy.link.HaproxyLink;
 import io.ssyncd.haproxy.link.PeerWriter;
 import io.ssyncd.haproxy.model.HaproxyProxies.Data;
@@ -10,11 +11,8 @@ import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.Readiness;
-import io.ssyncd.node.StandbyIntake;
-import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.peer.NonBlockingSink;
-import io.ssyncd.node.peer.PollingIntake;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.node.time.ClusterTime;
@@ -24,17 +22,14 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.InMemoryReplicatedState;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
-import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
@@ -65,13 +60,14 @@ class SimulatedEndpointTest {
       SimulatedRuntime daemon = simulator.newProcess("daemon");
       final HaproxyModel haproxy;
       Endpoint endpoint;
-      boolean holdsVip;
+      InMemoryChannel channel;
 
       Balancer(String... servers) {
         haproxy =
             new HaproxyModel(simulator, new HaproxyModel.Config(List.of(servers), 10_000, EXPIRE));
         haproxy.start();
         endpoint = haproxy.endpointsFor(daemon, /* activeActive= */ false).open(HaproxyLink.FEED);
+        channel = new InMemoryChannel(cluster, endpoint, channel);
       }
 
       void killDaemon() {
@@ -84,6 +80,7 @@ class SimulatedEndpointTest {
         simulator.runFor(Duration.ofSeconds(5));
         daemon = simulator.newProcess("next daemon");
         endpoint = haproxy.endpointsFor(daemon, /* activeActive= */ false).open(HaproxyLink.FEED);
+        channel = new InMemoryChannel(cluster, endpoint, channel);
       }
 
       HaproxyLink link() {
@@ -91,6 +88,7 @@ class SimulatedEndpointTest {
       }
 
       Balancer lead() throws Exception {
+        channel.leader = true;
         endpoint.sink().write(WriteOrder.ofPromotion(cluster.table(), WriteOrder.Fence.NONE));
         link().start(cluster);
         return this;
@@ -99,11 +97,7 @@ class SimulatedEndpointTest {
       void sync() throws Exception {
         endpoint
             .sink()
-            .write(
-                holdsVip
-                    ? WriteOrder.ofStandbySyncToLiveProxy(
-                        cluster.table(), Set.of(), WriteOrder.Fence.NONE)
-                    : WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
+            .write(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE));
       }
 
       /** Offers the new commits to the sink, and returns whether it wrote them without blocking. */
@@ -112,27 +106,6 @@ class SimulatedEndpointTest {
         return ((NonBlockingSink) endpoint.sink())
             .tryWrite(WriteOrder.ofStandbySync(cluster.table(), Set.of(), WriteOrder.Fence.NONE))
             .isPresent();
-      }
-
-      /** Returns the growing list of the records that this standby offers to the leader. */
-      List<SessionRecord> follow() throws Exception {
-        List<SessionRecord> offered = new ArrayList<>();
-        link()
-            .startReportingLocalChangesAsFollower(
-                new StandbyIntake() {
-                  @Override
-                  public void offer(SessionRecord record) {
-                    offered.add(record);
-                  }
-
-                  @Override
-                  public TableView replicatedState() {
-                    return cluster.table();
-                  }
-                },
-                daemon.currentTimeMillis());
-        sync();
-        return offered;
       }
 
       /** Sends new clients, and returns their servers once they are replicated. */
@@ -199,20 +172,18 @@ class SimulatedEndpointTest {
     assertThat(leader.endpoint.clear(Set.of())).isEmpty();
   }
 
-  /** The two uses are too close for a read to tell which is the later one. */
   @Test
-  void restartedStandbyGivesUpABanThatALaterUseOnTheLeaderHasReplaced() throws Exception {
+  void banOnAStandbySurvivesALaterUseOnTheLeader() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
     Site.Balancer standby = site.new Balancer("a", "b");
     site.await(() -> standby.link().tables() != null);
     standby.haproxy.command("set table shop key client0 data.gpt0 1");
     site.simulator.runFor(Duration.ofMillis(500));
-    leader.populate(1);
 
-    standby.follow();
+    String server = leader.haproxy.visit("client0");
 
-    assertThat(standby.haproxy.assignments()).isEqualTo(leader.haproxy.assignments());
-    assertThat(standby.haproxy.tagOf("client0")).isZero();
+    site.await(() -> Data.of(site.onlyRecord()).equals(new Data(server, 1)));
+    assertThat(leader.haproxy.tagOf("client0")).isOne();
   }
 
   @Test
@@ -247,62 +218,6 @@ class SimulatedEndpointTest {
   }
 
   @Test
-  void batchPollsTheUpdatesThatArriveDuringAPause() throws Exception {
-    Site.Balancer leader = site.new Balancer("a").lead();
-    AtomicReference<BooleanSupplier> poller = new AtomicReference<>();
-    leader
-        .link()
-        .start(
-            new PollingIntake() {
-              @Override
-              public void setPoller(BooleanSupplier action) {
-                poller.set(action);
-              }
-
-              @Override
-              public long permittedPauseNanos() {
-                return Duration.ofMillis(20).toNanos();
-              }
-
-              @Override
-              public boolean isClosed() {
-                return false;
-              }
-
-              @Override
-              public boolean offer(Mutation mutation) {
-                return site.cluster.offer(mutation);
-              }
-
-              @Override
-              public TableView table() {
-                return site.cluster.table();
-              }
-
-              @Override
-              public void replaced() {
-                site.cluster.replaced();
-              }
-            });
-    site.simulator.runFor(Duration.ofMillis(100));
-
-    int leftToThePoller = 0;
-    for (int clients = 1; clients <= 40; clients++) {
-      leader.haproxy.visit("client" + clients);
-      site.simulator.runFor(Duration.ofMillis(5));
-      leftToThePoller += clients - site.recordCount();
-      boolean unused = poller.get().getAsBoolean();
-      assertThat(site.recordCount()).isEqualTo(clients);
-    }
-
-    assertThat(leftToThePoller).isGreaterThan(34);
-
-    leader.haproxy.visit("last");
-    site.simulator.runFor(Duration.ofMillis(25));
-    assertThat(site.recordCount()).as("the link reads if no poll comes").isEqualTo(41);
-  }
-
-  @Test
   void replicatesTheLastUpdateOfAProcessThatDiesDuringAWrite() throws Exception {
     Site.Balancer leader = site.new Balancer("a").lead();
     leader.populate(1);
@@ -322,7 +237,7 @@ class SimulatedEndpointTest {
           .isInstanceOf(PeerWriter.ConnectionClosedException.class);
     }
 
-    assertThat(site.recordCount()).isEqualTo(2);
+    site.await(() -> site.recordCount() == 2);
   }
 
   @Test
@@ -371,12 +286,12 @@ class SimulatedEndpointTest {
     Site.Balancer leader = site.new Balancer("a", "b", "c").lead();
     leader.populate(6000);
     site.simulator.runFor(Duration.ofSeconds(5));
-    long fullReads = leader.link().fullReadCount();
+    long fullReads = leader.link().member.fullReadCount();
 
     leader.haproxy.command("clear table shop key client7");
 
     site.await(() -> site.recordCount() == 5999);
-    assertThat(leader.link().fullReadCount()).isEqualTo(fullReads);
+    assertThat(leader.link().member.fullReadCount()).isEqualTo(fullReads);
   }
 
   @Test
@@ -386,14 +301,15 @@ class SimulatedEndpointTest {
     standby.sync();
     addClientsFor(EXPIRE, leader, standby);
     int listings = leader.haproxy.listingCount() + standby.haproxy.listingCount();
-    long reads = leader.link().fullReadCount() + standby.link().fullReadCount();
+    long reads = leader.link().member.fullReadCount() + standby.link().member.fullReadCount();
 
     addClientsFor(Duration.ofSeconds(30), leader, standby);
 
     // Each balancer may have reached its rare unconditional listing.
     assertThat(leader.haproxy.listingCount() + standby.haproxy.listingCount())
         .isLessThanOrEqualTo(listings + 2);
-    assertThat(leader.link().fullReadCount() + standby.link().fullReadCount()).isEqualTo(reads);
+    assertThat(leader.link().member.fullReadCount() + standby.link().member.fullReadCount())
+        .isEqualTo(reads);
     assertThat(standby.link().tables().size()).isBetween(7000, 7500);
 
     leader.haproxy.visit("cleared");
@@ -425,54 +341,23 @@ class SimulatedEndpointTest {
   }
 
   @Test
-  void restoresAClearedEntryOnlyOnceItsDeletionCannotBeCommitted() throws Exception {
+  void entryThatWasClearedOnALeaderWithoutAQuorumIsDeletedAfterItsTerm() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
-    SortedMap<String, String> servers = leader.populate(2);
-    QueueWithoutCommits queue = new QueueWithoutCommits();
-    leader.link().start(queue);
+    leader.populate(2);
     site.simulator.runFor(Duration.ofSeconds(5));
+    leader.channel.quorum = false;
     leader.haproxy.command("clear table shop key client0");
-    site.await(() -> !queue.changes.isEmpty());
+    site.simulator.runFor(Duration.ofSeconds(5));
 
     leader.link().stop();
-    site.simulator.runFor(Duration.ofSeconds(5));
+    leader.channel.leader = false;
+    site.simulator.runFor(Duration.ofMinutes(1));
+    leader.endpoint.sink().changed(List.of());
     leader.sync();
-    assertThat(leader.haproxy.assignments()).as("while paused").containsOnlyKeys("client1");
+    assertThat(leader.haproxy.assignments()).containsOnlyKeys("client1");
 
-    queue.closed = true;
-    leader.sync();
-    assertThat(leader.haproxy.assignments()).as("after the term").isEqualTo(servers);
-  }
-
-  private final class QueueWithoutCommits implements PollingIntake {
-    final List<Mutation> changes = new ArrayList<>();
-    boolean closed;
-
-    @Override
-    public boolean offer(Mutation mutation) {
-      return changes.add(mutation);
-    }
-
-    @Override
-    public TableView table() {
-      return site.cluster.table();
-    }
-
-    @Override
-    public void replaced() {}
-
-    @Override
-    public void setPoller(BooleanSupplier poller) {}
-
-    @Override
-    public long permittedPauseNanos() {
-      return 0;
-    }
-
-    @Override
-    public boolean isClosed() {
-      return closed;
-    }
+    leader.channel.quorum = true;
+    site.await(() -> site.recordCount() == 1);
   }
 
   @Test
@@ -557,23 +442,23 @@ class SimulatedEndpointTest {
   }
 
   @Test
-  void standbyConfirmsABlankEntryOfAKeyThatItOnceErased() throws Exception {
+  void trackedRequestAfterClearTableDoesNotBringTheBanBack() throws Exception {
     Site.Balancer leader = site.new Balancer("a").lead();
     leader.populate(1);
+    leader.haproxy.command("set table shop key client0 data.gpt0 1");
+    site.await(() -> Data.of(site.onlyRecord()).tag() == 1);
     Site.Balancer standby = site.new Balancer("a");
     standby.sync();
     site.simulator.runFor(Duration.ofSeconds(1));
+
     leader.haproxy.command("clear table shop");
     leader.haproxy.track("client0");
-    site.await(() -> Data.of(site.onlyRecord()).equals(Data.NONE));
-
+    site.await(() -> Data.of(site.onlyRecord()).tag() == 0);
     standby.endpoint.sink().changed(List.of());
     standby.sync();
 
-    assertThat(standby.haproxy.assignments()).isEmpty();
-    assertThat(standby.endpoint.sink().warnings())
-        .extracting(Warning::code)
-        .doesNotContain("haproxy-table-full");
+    assertThat(List.of(leader.haproxy.tagOf("client0"), standby.haproxy.tagOf("client0")))
+        .containsOnly(0L);
   }
 
   @Test
@@ -596,7 +481,7 @@ class SimulatedEndpointTest {
     Site.Balancer leader = site.new Balancer("a").lead();
     leader.populate(1);
     Site.Balancer paused = site.new Balancer("a");
-    paused.follow();
+    paused.sync();
     site.simulator.runFor(Duration.ofMillis(100));
     paused.daemon.pause();
     paused.haproxy.visit("client0");
@@ -616,7 +501,7 @@ class SimulatedEndpointTest {
   void serverFromAPauseDoesNotPrevailOverTheNextLeaders() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
     Site.Balancer paused = site.new Balancer("b", "a");
-    paused.follow();
+    paused.sync();
     site.simulator.runFor(Duration.ofMillis(100));
     paused.daemon.pause();
     for (int i = 0; i < 30; i++) {
@@ -636,29 +521,16 @@ class SimulatedEndpointTest {
   }
 
   @Test
-  void datesAServerAfterTheTrackedEntryOfTheSameMillisecond() throws Exception {
-    Site.Balancer standby = site.new Balancer("a");
-    List<SessionRecord> offered = standby.follow();
-    site.simulator.runFor(Duration.ofSeconds(1));
-
-    standby.haproxy.track("x");
-    standby.haproxy.visit("x");
-
-    site.await(() -> offered.size() == 2);
-    assertThat(offered.get(1).usedMs()).isGreaterThan(offered.get(0).usedMs());
-  }
-
-  @Test
-  void forwardsALaterUseThatPrevailsOverTheOtherSideOfAPartition() throws Exception {
+  void laterUseWithoutAQuorumPrevailsOverTheOtherSideOfAPartition() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
     String server = leader.populate(1).get("client0");
     StickEntry first = StickEntryCodec.decode(site.onlyRecord(), null);
     Site.Balancer standby = site.new Balancer("a", "b");
-    List<SessionRecord> offered = standby.follow();
+    standby.sync();
+    standby.channel.quorum = false;
     site.simulator.runFor(Duration.ofSeconds(5));
     standby.haproxy.visit("client0");
     site.await(() -> standby.link().traffic() > 0);
-    assertThat(offered).isEmpty();
 
     Mutation move =
         new Mutation.Put(
@@ -670,50 +542,42 @@ class SimulatedEndpointTest {
                     Bytes.utf8(server.equals("a") ? "b" : "a"),
                     first.values)));
     site.cluster.applyAsIfCommittedByAnotherMember(move);
+    standby.channel.quorum = true;
     standby.endpoint.sink().changed(List.of(move));
     standby.sync();
 
-    assertThat(offered).map(Data::of).containsExactly(new Data(server, 0));
+    assertThat(standby.haproxy.serverOf("client0")).isEqualTo(server);
+    site.await(() -> Data.of(site.onlyRecord()).equals(new Data(server, 0)));
   }
 
-  @Test
-  void restartedStandbyForwardsTheChangesOfItsOutageButNoDeletedEntry() throws Exception {
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void restartedDaemonProposesTheChangesOfItsOutageButNoDeletedEntry(boolean fromSnapshot)
+      throws Exception {
     Site.Balancer old = site.new Balancer("a").lead();
     old.populate(1);
     SessionKey deleted = site.onlyRecord().key();
     old.populate(3);
+    site.await(old.channel::hasMarkedAll);
     old.killDaemon();
     old.haproxy.visit("new");
     old.haproxy.command("set table shop key client1 data.gpt0 1");
     site.cluster.applyAt(old.daemon.currentTimeMillis(), new Mutation.Delete(deleted));
-    old.startDaemon();
+    if (fromSnapshot) {
+      ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
+      site.cluster.table().writeSnapshot(snapshot);
+      site.cluster.table().readSnapshot(new ByteArrayInputStream(snapshot.toByteArray()));
+    }
 
-    assertThat(old.follow())
+    old.startDaemon();
+    old.sync();
+    site.simulator.runFor(Duration.ofSeconds(1));
+
+    assertThat(site.cluster.table().records(HaproxyProxies.TABLE))
         .noneMatch(record -> record.key().equals(deleted))
         .map(Data::of)
-        .containsOnly(new Data("a", 0), new Data("a", 1));
+        .containsExactlyInAnyOrder(new Data("a", 0), new Data("a", 0), new Data("a", 1));
     assertThat(old.haproxy.assignments()).containsOnlyKeys("client1", "client2", "new");
-  }
-
-  @Test
-  void entryWhoseDeletionASnapshotMayHideIsErasedOnceTheVipHasLeft() throws Exception {
-    Site.Balancer old = site.new Balancer("a").lead();
-    old.populate(2);
-    old.killDaemon();
-    old.haproxy.visit("doubtful");
-    ByteArrayOutputStream snapshot = new ByteArrayOutputStream();
-    site.cluster.table().writeSnapshot(snapshot);
-    site.cluster.table().readSnapshot(new ByteArrayInputStream(snapshot.toByteArray()));
-    old.startDaemon();
-
-    old.holdsVip = true;
-    List<SessionRecord> offered = old.follow();
-    assertThat(old.haproxy.serverOf("doubtful")).isEqualTo("a");
-    old.holdsVip = false;
-    old.sync();
-
-    assertThat(old.haproxy.assignments()).containsOnlyKeys("client0", "client1");
-    assertThat(offered).isEmpty();
   }
 
   @ParameterizedTest
@@ -727,6 +591,8 @@ class SimulatedEndpointTest {
     site.cluster.applyAsIfCommittedByAnotherMember(
         new Mutation.Put(site.onlyRecord().later(behindMs)));
     lone.startDaemon();
+    lone.channel.caughtUp = false;
+    lone.channel.quorum = false;
 
     lone.endpoint
         .sink()

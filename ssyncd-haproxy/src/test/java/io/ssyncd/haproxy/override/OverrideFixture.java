@@ -3,14 +3,13 @@ package io.ssyncd.haproxy.override;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import io.ssyncd.node.peer.SyncedReplica;
-import java.util.Optional;
-import io.ssyncd.session.Bytes;
 import io.ssyncd.haproxy.admin.AdminAddress;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.peer.SyncedReplica;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueKey;
@@ -29,6 +28,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -193,16 +193,16 @@ abstract class OverrideFixture {
     @Override
     public void markSynced(long index, Bytes note) {}
 
-@Override
-public CompletableFuture<Optional<SyncedReplica>> previouslySynced() {
-return CompletableFuture.completedFuture(Optional.empty());
-}
+    @Override
+    public CompletableFuture<Optional<SyncedReplica>> previouslySynced() {
+      return CompletableFuture.completedFuture(Optional.empty());
+    }
 
-@Override
-public void releaseSynced() {}
+    @Override
+    public void releaseSynced() {}
 
-@Override
-public boolean isBeingErased(SessionKey key) {
+    @Override
+    public boolean isBeingErased(SessionKey key) {
       return false;
     }
 

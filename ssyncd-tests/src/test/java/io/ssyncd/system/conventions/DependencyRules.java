@@ -135,6 +135,8 @@ final class DependencyRules {
           "io.ssyncd.haproxy.peers",
           "io.ssyncd.haproxy.admin",
           "io.ssyncd.haproxy.table",
+          "io.ssyncd.haproxy.reconcile",
+          "io.ssyncd.haproxy.share",
           "io.ssyncd.haproxy.active",
           "io.ssyncd.haproxy.link",
           "io.ssyncd.haproxy.override",

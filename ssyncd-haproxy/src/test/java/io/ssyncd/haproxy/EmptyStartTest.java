@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 
 /** A HAProxy that starts empty serves known clients before ssyncd has filled it. */
 @Tag("haproxy")
-class ProvisionalEntriesTest extends HaproxyFixture {
+class EmptyStartTest extends HaproxyFixture {
   private static final String CONFIG = sticky(HaproxyProcess.DEFAULT_TABLE + " store gpc0,gpt0");
   private static final String BANNED_BEFORE = CLIENTS.get(0);
   private static final String BANNED_DURING_BOOT = CLIENTS.get(1);

@@ -1,0 +1,300 @@
+package io.ssyncd.haproxy.link;
+
+import io.ssyncd.haproxy.active.SummedTables;
+import io.ssyncd.haproxy.peers.StickEntry;
+import io.ssyncd.haproxy.peers.StickEntryCodec;
+import io.ssyncd.haproxy.peers.TableLayout;
+import io.ssyncd.haproxy.reconcile.Base;
+import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.haproxy.table.TableMirror;
+import io.ssyncd.node.peer.ProposalChannel;
+import io.ssyncd.node.peer.SyncedReplica;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
+import java.util.Iterator;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Supplies the bases of the entries that a connection finds in HAProxy. They are the mirrors of the
+ * last connection that was fully written. After a restart of the daemon, they are the records that
+ * HAProxy had when the previous daemon last called {@link ProposalChannel#markSynced}. An older
+ * base than the true one does no harm. Guarded by the connection's lock.
+ *
+ * <p>HAProxy has <em>kept</em> its entries if it is the same process, or if a complete transfer
+ * connects it with that one. Only then is a zero an unban, and a missing entry a {@code clear
+ * table}. A long interruption can hide a restart before the reload, so it needs an idle entry as a
+ * witness.
+ */
+final class Ancestry {
+  private static final long BUSY_TABLE_MS = 1000;
+
+  private final LocalTables tables;
+  private final MemberState member;
+
+  /** The tables of the last connection that was fully written, until this one is. */
+  private @Nullable LocalTables previous;
+
+  /** Whether the previous daemon's records are the bases. */
+  private boolean stored;
+
+  /** The base of an entry for which there is no version. */
+  private Base fallback;
+
+  /** Whether no restart can have happened up to the previous connection. */
+  private final boolean unbroken;
+
+  private final long interruptedNanos;
+
+  /** Null until the admin socket has been asked about the transfer. */
+  private @Nullable Boolean kept;
+
+  Ancestry(LocalTables tables, @Nullable LocalTables predecessor) {
+    this.tables = tables;
+    this.member = tables.member;
+    if (predecessor == null) {
+      stored = true;
+      fallback = Base.UNKNOWN;
+      unbroken = false;
+      interruptedNanos = 0;
+      return;
+    }
+    Ancestry earlier = predecessor.ancestry;
+    boolean settled = predecessor.isWritten() && earlier.previous == null && !earlier.stored;
+    boolean empty = !settled && earlier.startedEmpty();
+    previous = settled ? predecessor : empty ? null : earlier.previous;
+    stored = !settled && !empty && earlier.stored;
+    fallback = empty ? Base.ABSENT : earlier.fallback;
+    interruptedNanos = tables.process.connectedNanos - predecessor.process.closedNanos;
+    unbroken = !predecessor.process.connectionRefused && (settled || earlier.followsClosely());
+  }
+
+  private boolean startedEmpty() {
+    return tables.process.startedEmpty && !tables.process.reconnected;
+  }
+
+  private boolean followsClosely() {
+    return unbroken
+        && TimeUnit.NANOSECONDS.toMillis(interruptedNanos) <= SummedTables.MAX_RELOAD_GAP_MS;
+  }
+
+  /** Returns the future of the previous daemon's records, or null if they are not needed. */
+  @Nullable CompletableFuture<Optional<SyncedReplica>> loading() {
+    ProposalChannel channel = member.proposer.channel();
+    return !stored || startedEmpty() || channel == null ? null : channel.previouslySynced();
+  }
+
+  boolean isLoaded() {
+    CompletableFuture<?> future = loading();
+    return future == null || future.isDone();
+  }
+
+  private @Nullable SyncedReplica storedBase() {
+    CompletableFuture<Optional<SyncedReplica>> future = loading();
+    return future == null ? null : future.getNow(Optional.empty()).orElse(null);
+  }
+
+  /** Returns whether the bases are the previous daemon's, so that no change has a time. */
+  boolean isUndated() {
+    return storedBase() != null;
+  }
+
+  /** Returns whether this connection has another process than the one that the bases describe. */
+  boolean isNewProcess() {
+    SyncedReplica base = storedBase();
+    Bytes identity =
+        base != null ? base.note() : previous == null ? Bytes.EMPTY : previous.process.identity();
+    return !(previous != null && tables.process.reconnected)
+        && (identity.length() == 0 || !identity.equals(tables.process.identity()));
+  }
+
+  /** Returns an entry's base, or null if it cannot be known yet. */
+  @Nullable Base baseOf(StickEntry local) {
+    if (startedEmpty()) {
+      return Base.ABSENT;
+    }
+    if (!isLoaded()) {
+      return null;
+    }
+    if (previous == null && storedBase() == null) {
+      return fallback;
+    }
+    LocalEntry old = versionOf(local.key(), local.layout());
+    if (old == null || old.isUnreported()) {
+      return old == null ? Base.ABSENT : fallback;
+    }
+    Base base = Base.kept(old.entry().convertTo(local.layout(), local), old.isCopy());
+    if (!isNewProcess()) {
+      return base;
+    }
+    if (kept == null && !local.hasSameDecisionsAs(Objects.requireNonNull(base.entry()))) {
+      return null;
+    }
+    return Boolean.TRUE.equals(kept) ? base : base.maybeRecreated();
+  }
+
+  private @Nullable LocalEntry versionOf(OpaqueKey key, TableLayout layout) {
+    if (previous != null) {
+      return previous.get(key);
+    }
+    SyncedReplica base = storedBase();
+    StickEntry entry =
+        base == null ? null : StickEntryCodec.decode(base.records().get(key), layout);
+    return entry == null ? null : new LocalEntry(entry, LocalEntry.Origin.VERIFIED);
+  }
+
+  /**
+   * Decides whether HAProxy has kept its entries. Call once its first read is complete.
+   *
+   * @param transferComplete whether the admin socket shows a complete transfer
+   */
+  void decide(boolean transferComplete) {
+    kept =
+        !startedEmpty()
+            && (!isNewProcess() || (transferComplete && (followsClosely() || hasWitness())));
+  }
+
+  void decideIfOverdue() {
+    if (kept == null) {
+      decide(/* transferComplete= */ false);
+    }
+  }
+
+  private boolean hasWitness() {
+    for (TableMirror mirror : tables.mirrors.all()) {
+      TableLayout layout = mirror.definition.layout();
+      for (Iterator<OpaqueKey> keys = mirror.keys(); layout.expireMs() != 0 && keys.hasNext(); ) {
+        LocalEntry local = Objects.requireNonNull(mirror.get(keys.next()));
+        LocalEntry old =
+            local.origin() == LocalEntry.Origin.SENT
+                ? null
+                : versionOf(local.entry().key(), layout);
+        if (old != null
+            && local.entry().usedMs() <= old.entry().usedMs() + LocalEntry.TIME_TOLERANCE_MS) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+
+  /** Whether a read should look for the entries that {@link #expectMissingEntries} has added. */
+  enum Expectation {
+    NONE,
+    LOSSES,
+    /** This member has led since HAProxy last had the entries. */
+    LOSSES_WHILE_LEADING
+  }
+
+  /** Adds the bases that HAProxy lacks to the mirrors, so that the next read finds them missing. */
+  Expectation expectMissingEntries() {
+    if (!Boolean.TRUE.equals(kept)) {
+      return Expectation.NONE;
+    }
+    int before = tables.size();
+    SyncedReplica base = storedBase();
+    boolean certain =
+        previous != null && previous.checks.completedSinceMs() >= member.leadingSinceMs;
+    for (TableMirror mirror : tables.mirrors.all()) {
+      Scope scope = mirror.definition.scope();
+      TableMirror old = previous == null ? null : previous.mirrors.find(scope);
+      if (tables.evictions.isNearlyFull(scope, mirror.size()) && isNewProcess()) {
+        continue;
+      }
+      if (old != null && previous != null && tables.sizeLimit(scope) >= previous.sizeLimit(scope)) {
+        certain &=
+            expectEntriesOf(
+                old,
+                mirror,
+                member.config.nowMs()
+                    - TimeUnit.NANOSECONDS.toMillis(
+                        member.runtime.nanoTime() - previous.process.closedNanos));
+      } else if (base != null) {
+        for (SessionRecord record : base.records().records(scope)) {
+          StickEntry entry =
+              mirror.get((OpaqueKey) record.key()) == null
+                  ? StickEntryCodec.decode(record, mirror.definition.layout())
+                  : null;
+          if (entry != null) {
+            expect(mirror, new LocalEntry(entry, LocalEntry.Origin.SENT));
+          }
+        }
+      }
+    }
+    return tables.size() == before
+        ? Expectation.NONE
+        : certain ? Expectation.LOSSES_WHILE_LEADING : Expectation.LOSSES;
+  }
+
+  /**
+   * Even a complete transfer skips an entry whose first use in the old process falls into the
+   * transfer. In a busy table, a few missing sessions that the old process never used are therefore
+   * restored.
+   *
+   * @return false if a ban may have been skipped, so that the other balancers must confirm the
+   *     losses
+   */
+  private boolean expectEntriesOf(TableMirror old, TableMirror current, long closedMs) {
+    boolean mayHaveSkipped =
+        isNewProcess()
+            && closedMs - old.lastUseMs < BUSY_TABLE_MS
+            && current.size() > old.size() / 2;
+    boolean certain = true;
+    for (Iterator<OpaqueKey> keys = old.keys(); keys.hasNext(); ) {
+      OpaqueKey key = keys.next();
+      LocalEntry missing = current.get(key) == null ? old.get(key) : null;
+      boolean doubtful =
+          mayHaveSkipped && missing != null && !missing.isLive() && missing.entry().hasServer();
+      if (missing != null && (!doubtful || missing.entry().mayBeBan())) {
+        certain &= !doubtful;
+        // A slow transfer may have delivered it since the last read, with the old server ID.
+        expect(
+            current,
+            missing.isLive() ? new LocalEntry(missing.entry(), LocalEntry.Origin.READ) : missing);
+      }
+    }
+    return certain;
+  }
+
+  private void expect(TableMirror mirror, LocalEntry missing) {
+    StickEntry entry = missing.entry();
+    TableLayout layout = mirror.definition.layout();
+    if (layout.inheritsAllOf(entry.layout())
+        && layout.accepts(entry)
+        && (!missing.hasTime() || !entry.isExpiredAt(member.config.nowMs()))
+        && member.cleared.get(entry.key()) == null) {
+      tables.mirrors.put(mirror, new LocalEntry(entry.convertTo(layout, null), missing.origin()));
+    }
+  }
+
+  /** Frees the bases, because a full write has reconciled every entry that had one. */
+  void onAllReconciled() {
+    ProposalChannel channel = member.proposer.channel();
+    if (channel == null || !member.proposer.hasReplica()) {
+      return;
+    }
+    if (member.proposer.isCaughtUp()
+        || previous != null
+        || storedBase() != null
+        || startedEmpty()) {
+      fallback = member.proposer.isCaughtUp() || previous == null ? Base.ABSENT : fallback;
+    }
+    previous = null;
+    stored = false;
+    channel.releaseSynced();
+  }
+
+  /** Returns whether every entry is its own base, or is known to be new. */
+  boolean isSettled() {
+    return previous == null && !stored && fallback.equals(Base.ABSENT);
+  }
+
+  boolean hasVersions() {
+    return previous != null || storedBase() != null;
+  }
+}

@@ -1,0 +1,290 @@
+package io.ssyncd.haproxy.reconcile;
+
+import io.ssyncd.haproxy.peers.StickEntry;
+import io.ssyncd.haproxy.table.LocalEntry;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides what happens to one key. <b>The action is a pure function of the key's base, its local
+ * value and its replicated value.</b>
+ *
+ * <pre>
+ * local value       replicated value   action
+ * equals the base   any                write or erase
+ * changed           any entry          merge with {@link ValueMerge}, propose, and write the result
+ * changed           deleted            erase, unless the change is a decision or a session's use
+ * changed           none               propose
+ * missing           any entry          write, unless "clear table" has removed it
+ * lost              any entry          write, or delete the record once the loss is confirmed
+ * </pre>
+ *
+ * <p>A local server replaces the replicated one if HAProxy has moved the client away from it, or if
+ * it is down. Otherwise the two are in conflict, and the {@link Mode} decides.
+ */
+public final class Reconciler {
+  /** Supplies the facts that no entry shows. */
+  public interface Facts {
+    /** Returns whether the entry's server is known to receive no clients. */
+    boolean hasDownServer(StickEntry entry);
+
+    /**
+     * Returns whether HAProxy may have chosen the entry's server only because it had started empty,
+     * and did not know the replicated entry yet.
+     */
+    boolean isProvisional(StickEntry local, @Nullable StickEntry replicated);
+
+    /** Returns by how much a use may follow the replicated entry's without being committed. */
+    long maxUncommittedUseMs(StickEntry entry);
+  }
+
+  private static final Action NOTHING = Action.of(Action.Effect.KEEP, null);
+  private static final Action ERASE = Action.of(Action.Effect.ERASE, null);
+  private static final Action WAIT = Action.of(Action.Effect.WAIT, null);
+
+  private final Mode mode;
+  private final Facts facts;
+
+  public Reconciler(Mode mode, Facts facts) {
+    this.mode = mode;
+    this.facts = facts;
+  }
+
+  public Action decide(Observation observation, Replicated replicated, long nowMs) {
+    StickEntry held = replicated.entry();
+    if (observation instanceof Observation.Changed changed) {
+      return held == null
+          ? changedWithoutRecord(changed, replicated, nowMs)
+          : merge(changed, held, replicated.current());
+    }
+    if (observation instanceof Observation.Unchanged unchanged) {
+      return held == null
+          ? unchangedWithoutRecord(unchanged.local(), replicated, nowMs)
+          : follow(unchanged.local(), held, replicated.current());
+    }
+    if (observation instanceof Observation.Overwritten overwritten) {
+      // Without a record, the previous process's version may still be on its way to the log.
+      return held != null
+          ? Action.of(Action.Effect.WRITE, held)
+          : isDeleted(overwritten.local(), replicated) ? ERASE : NOTHING;
+    }
+    if (held == null) {
+      return NOTHING;
+    }
+    if (observation instanceof Observation.Lost lost) {
+      return judgeLoss(lost, held);
+    }
+    ClearedEntries.Loss loss = ((Observation.Missing) observation).loss();
+    return loss != null && loss.absent() && loss.covers(held)
+        ? NOTHING
+        : Action.of(Action.Effect.WRITE, held);
+  }
+
+  private Action follow(LocalEntry local, StickEntry held, boolean current) {
+    StickEntry entry = local.entry();
+    boolean usedLater = entry.usedMs() > held.usedMs();
+    if (!current && local.origin() == LocalEntry.Origin.READ && usedLater) {
+      return NOTHING;
+    }
+    if (usedLater
+        && local.isLive()
+        && !entry.server().equals(held.server())
+        && isAssertive(entry, held)) {
+      // The use changed nothing at the time, so it was not proposed.
+      return merge(
+          new Observation.Changed(entry, Base.kept(entry, false), 0, /* live= */ true),
+          held,
+          current);
+    }
+    StickEntry wanted = usedLater ? held.withUsedMs(entry.usedMs()) : held;
+    return Action.of(
+        local.lacksAnythingOf(wanted) ? Action.Effect.WRITE : Action.Effect.KEEP, wanted);
+  }
+
+  private Action unchangedWithoutRecord(LocalEntry local, Replicated replicated, long nowMs) {
+    StickEntry entry = local.entry();
+    if (replicated.hasEvicted(entry) || entry.isExpiredAt(nowMs)) {
+      return NOTHING;
+    }
+    if (local.isCopy() || (replicated.voided() && entry.mayBeBan())) {
+      return ERASE;
+    }
+    if (local.mayBeRemnant() && !local.isLive()) {
+      return NOTHING;
+    }
+    if (isDeleted(entry, replicated)) {
+      return ERASE;
+    }
+    // A limit has refused the entry, or its record has expired before its last use was known.
+    return entry.hasUnknownServer()
+        ? NOTHING
+        : new Action(Action.Effect.KEEP, dated(entry, nowMs), Action.Priority.REFRESH, false);
+  }
+
+  private Action changedWithoutRecord(
+      Observation.Changed change, Replicated replicated, long nowMs) {
+    StickEntry local = change.local();
+    StickEntry base = change.base().entry();
+    if (local.isExpiredAt(nowMs)) {
+      return NOTHING;
+    }
+    if (base != null
+        && change.base().lineage() != Base.Lineage.CLEARED
+        && !base.isExpiredAt(nowMs)
+        && local.hasSameDecisionsAs(base)) {
+      boolean deleted =
+          replicated.voided()
+              || isDeleted(base, replicated)
+              || (change.base().replicated() && !replicated.hasEvicted(base));
+      boolean idle =
+          !change.live() && local.usedMs() <= base.usedMs() + LocalEntry.TIME_TOLERANCE_MS;
+      if (deleted && (idle || local.mayBeBan() || replicated.hasPurged(base))) {
+        return ERASE;
+      }
+    }
+    if (!change.live()) {
+      // A remnant cannot be told from a key of a table that stores nothing.
+      boolean storesData = local.layout().valueCount > 0 || local.layout().storesServer;
+      boolean deleted = isDeleted(local, replicated);
+      if (local.layout().expireMs() == 0 && local.isBlank() && storesData) {
+        return NOTHING;
+      }
+      if (deleted) {
+        return ERASE;
+      }
+      if (replicated.hasEvicted(local)) {
+        return NOTHING;
+      }
+      if (change.base().lineage() == Base.Lineage.UNKNOWN && !replicated.current()) {
+        return WAIT;
+      }
+    }
+    if (local.hasUnknownServer()) {
+      return WAIT;
+    }
+    return propose(
+        change, dated(ValueMerge.mergeLocal(change, null), nowMs), null, /* write= */ false);
+  }
+
+  /** Returns whether an operator has deleted the record since a version's last use. */
+  private boolean isDeleted(StickEntry version, Replicated replicated) {
+    // The record may have been older than this version, and have expired.
+    return replicated.hasPurged(version)
+        || (version.usedMs() <= replicated.droppedMs()
+            && (version.usedMs() == StickEntry.UNKNOWN_TIME
+                || !version.isExpiredAt(
+                    replicated.droppedMs() + facts.maxUncommittedUseMs(version))));
+  }
+
+  private static StickEntry dated(StickEntry entry, long nowMs) {
+    return entry.usedMs() == StickEntry.UNKNOWN_TIME ? entry.withUsedMs(nowMs) : entry;
+  }
+
+  private Action merge(Observation.Changed change, StickEntry held, boolean current) {
+    StickEntry local = change.local();
+    if (change.base().lineage() == Base.Lineage.UNKNOWN
+        && !current
+        && (local.server().length() > 0 || !held.hasServer())) {
+      return WAIT;
+    }
+    // A read dates an entry too late, which must not prolong its life.
+    boolean usedLater =
+        local.usedMs() > held.usedMs() + (change.live() ? 0 : LocalEntry.TIME_TOLERANCE_MS);
+    StickEntry merged =
+        ValueMerge.mergeLocal(change, held).withUsedMs(usedLater ? local.usedMs() : held.usedMs());
+    if (!keepsLocalServer(change, held, usedLater)) {
+      merged = merged.withServerOf(held);
+    }
+    boolean write = new LocalEntry(local, LocalEntry.Origin.READ).lacksAnythingOf(merged);
+    return propose(change, merged, held, write);
+  }
+
+  private boolean keepsLocalServer(Observation.Changed change, StickEntry held, boolean usedLater) {
+    StickEntry local = change.local();
+    if (!local.hasServer()) {
+      return false;
+    }
+    if (!held.hasServer() || held.server().equals(local.server())) {
+      return true;
+    }
+    StickEntry base = change.base().entry();
+    if (base != null
+        && base.server().equals(held.server())
+        && change.base().lineage() != Base.Lineage.MAYBE_RECREATED) {
+      return true;
+    }
+    boolean chosen = base == null || !base.server().equals(local.server());
+    return (chosen
+            && (usedLater || change.live() || local.usedMs() == StickEntry.UNKNOWN_TIME)
+            && facts.hasDownServer(held))
+        || ((usedLater || change.live()) && isAssertive(local, held));
+  }
+
+  private boolean isAssertive(StickEntry local, @Nullable StickEntry held) {
+    return mode.prefersLaterUse() && local.hasServer() && !facts.isProvisional(local, held);
+  }
+
+  private Action propose(
+      Observation.Changed change, StickEntry merged, @Nullable StickEntry held, boolean write) {
+    // The other balancers may have cleared the entry too, and must not delete its new version.
+    Action.Priority priority =
+        change.base().lineage() == Base.Lineage.CLEARED
+            ? Action.Priority.DECISION
+            : priorityOf(merged, held);
+    boolean assertive =
+        priority.isAtLeast(Action.Priority.COUNTERS)
+            && change.live()
+            && merged.server().equals(change.local().server())
+            && isAssertive(merged, held);
+    return new Action(
+        write ? Action.Effect.WRITE : Action.Effect.KEEP, merged, priority, assertive);
+  }
+
+  private Action.Priority priorityOf(StickEntry merged, @Nullable StickEntry held) {
+    StickEntry before =
+        held == null ? StickEntry.blank(merged.key(), merged.layout(), merged.usedMs()) : held;
+    if (merged.differsInABan(before)) {
+      return Action.Priority.DECISION;
+    }
+    if (!merged.server().equals(before.server())
+        || (held == null && !merged.layout().storesServer)) {
+      return Action.Priority.ASSIGNMENT;
+    }
+    long laterMs = merged.usedMs() - before.usedMs();
+    if (laterMs > facts.maxUncommittedUseMs(merged)) {
+      return Action.Priority.REFRESH;
+    }
+    // A tracking rule creates an entry before its server is known, which would need a second
+    // commit.
+    if (held == null || merged.differenceFrom(held) != StickEntry.Difference.NONE) {
+      return Action.Priority.COUNTERS;
+    }
+    return laterMs > LocalEntry.CLOCK_JITTER_MS ? Action.Priority.USE : Action.Priority.NONE;
+  }
+
+  private Action judgeLoss(Observation.Lost lost, StickEntry held) {
+    LocalEntry local = lost.local();
+    boolean changedSince = !held.hasSameDecisionsAs(local.entry()) && local.hasTrustedServer();
+    boolean usedSince =
+        local.hasTime() && held.usedMs() > local.entry().usedMs() + LocalEntry.TIME_TOLERANCE_MS;
+    boolean alone =
+        mode.letsLeaderConfirmLosses() && lost.whileLeading() && !changedSince && !usedSince;
+    Action.Effect effect =
+        switch (lost.cause()) {
+          // Restoring it would evict another entry.
+          case EVICTED -> alone ? Action.Effect.EVICT_RECORD : Action.Effect.KEEP;
+          case NOT_STORED -> Action.Effect.WRITE;
+          case CLEARED_OR_EVICTED -> alone ? Action.Effect.DELETE_RECORD : Action.Effect.WRITE;
+          case CLEARED ->
+              alone
+                  ? Action.Effect.DELETE_RECORD
+                  : changedSince
+                      ? Action.Effect.WRITE
+                      // A standby must not lack a session at a failover, but a restored ban would
+                      // undo the command.
+                      : mode.letsLeaderConfirmLosses() && !held.mayBeBan()
+                          ? Action.Effect.CONFIRM_LOSS_AND_WRITE
+                          : Action.Effect.CONFIRM_LOSS;
+        };
+    return Action.of(effect, held);
+  }
+}
