@@ -19,6 +19,7 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +32,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -436,5 +438,35 @@ class TransportTest {
     members.remove("c");
     here.setMembers(members);
     await().atMost(SECOND.multipliedBy(10)).until(() -> !isEchoSuccessful(nonMember, "a"));
+  }
+
+  @Test
+  void dropsOneWayMessagesThatAStalledPeerDoesNotRead() throws Exception {
+    Transport a = start("a");
+    Transport b = start("b");
+    CompletableFuture<Void> resumed = new CompletableFuture<>();
+    List<Integer> received = new CopyOnWriteArrayList<>();
+    b.registerHandler(
+        "message",
+        (from, bytes) -> {
+          resumed.join();
+          received.add(ByteBuffer.wrap(bytes).getInt());
+          throw new IllegalStateException("a failing handler does not close the connection");
+        });
+    assertThat(echo(a, "b")).isEqualTo("a:hi");
+
+    int sent = 0;
+    try {
+      while (a.counters().droppedMessages.sum() == 0 && sent < 10_000) {
+        a.sendOneWay("b", "message", ByteBuffer.allocate(8000).putInt(sent++).array());
+      }
+    } finally {
+      resumed.complete(null);
+    }
+
+    assertThat(a.counters().droppedMessages.sum()).isEqualTo(1);
+    assertThat(a.sendRequest("b", "echo", HI, Duration.ofSeconds(30)).get()).isNotEmpty();
+    assertThat(received).isEqualTo(IntStream.range(0, sent - 1).boxed().toList());
+    assertThat(a.counters().connects.sum()).isEqualTo(1);
   }
 }
