@@ -170,6 +170,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
 
   @Override
   public void setProposalChannel(ProposalChannel channel) {
+    link.counterExchange().setProposalChannel(channel);
     link.member.proposer.setChannel(channel);
   }
 

@@ -1,25 +1,21 @@
 package io.ssyncd.haproxy.active;
 
 import io.ssyncd.haproxy.peers.StickEntry;
-import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableDefinition;
 import io.ssyncd.haproxy.peers.TableLayout;
-import io.ssyncd.haproxy.peers.Varint;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.log.concurrent.DeadlineTimer;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
-import io.ssyncd.session.Bytes;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import java.nio.BufferUnderflowException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -29,6 +25,7 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,30 +36,20 @@ import org.slf4j.LoggerFactory;
  * Thread-safe; the state is guarded by the {@link CounterStore}'s monitor.
  *
  * <pre>
- * request:  1 | incarnation i64 | sequence i64 | n | table[n] | entry...
- * table:    length | name | {@link TableLayout#encoded}
- * entry:    table's index | length | key | age in ms | data, as in {@link StickEntryCodec}
+ * request:  1 | incarnation i64 | sequence i64 | entries, as in {@link CounterCodec}
  * response: incarnation i64, or empty if the receiver sums no table
  * </pre>
  *
- * <p>An incarnation identifies one run of a member. A new one gets all keys. Times are relative, so
- * the clocks may differ. An entry with only zeros removes the key. {@link #COMPLETE} in the
- * sequence number removes the keys that only earlier incarnations have sent.
+ * <p>An incarnation identifies one run of a member. A new one gets all keys. An entry with only
+ * zeros removes the key. {@link CounterPeer#COMPLETE} in the sequence number removes the keys that
+ * only earlier incarnations have sent. After the sequence number 0, the request and the response
+ * continue as in {@link ShareCopies}.
  */
 public final class CounterExchange {
   /** The first byte of a request. */
   public static final byte REQUEST_TYPE = 1;
 
-  /** Once set, this bit stays set, so the sequence number still only rises. */
-  private static final long COMPLETE = 1L << 62;
-
-  private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
   private static final long SWEEP_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
-  private static final long RETRY_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
-  private static final long HEARTBEAT_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  /** Keeps a request from delaying Raft's heartbeats, or holding the store's monitor for long. */
-  private static final int MAX_ENTRY_BYTES_PER_REQUEST = 32 * 1024;
 
   /** Further summed tables would not fit into a request. */
   public static final int MAX_TABLES = 256;
@@ -78,37 +65,6 @@ public final class CounterExchange {
    */
   public record PeerView(boolean isSilent, Map<String, TableLayout> tables, boolean isSettled) {}
 
-  private final class Peer {
-    final KeyQueue unsent =
-        new KeyQueue(() -> store.shares(CounterStore.SELF::equals), config.maxMirroredEntries());
-    Map<String, TableLayout> tables = Map.of();
-    long incarnation;
-    long incarnationNanos;
-    long lastSequence;
-    long receivedNanos = runtime.nanoTime();
-    long sentNanos = runtime.nanoTime() - HEARTBEAT_NANOS;
-    long notBeforeNanos = sentNanos;
-    boolean requestInFlight;
-    boolean accepting;
-
-    /** Counts the member's incarnations, and marks the entries of its shares. */
-    int mark;
-
-    /** {@link #COMPLETE} once all of this balancer's keys were sent to the member, or else 0. */
-    long sentFlags;
-
-    void onIncarnation(long current) {
-      if (current != incarnation) {
-        incarnation = current;
-        incarnationNanos = runtime.nanoTime();
-        lastSequence = 0;
-        mark++;
-        unsent.addAll();
-        timer.runWithin(Duration.ZERO);
-      }
-    }
-  }
-
   private final MemberRuntime runtime;
   public final AtomicLong bytesSent = new AtomicLong();
   private final HaproxyConfig config;
@@ -116,17 +72,17 @@ public final class CounterExchange {
   private final Runnable onSumsChanged;
   private final DeadlineTimer timer;
   private final long incarnation;
-  private final Map<String, Peer> peers = new HashMap<>();
+  private final Map<String, CounterPeer> peers = new HashMap<>();
+  private final CounterCodec codec = new CounterCodec();
 
-  /** Empty until the first request, because most clusters sum no table. */
-  private ByteBuffer buffer = ByteBuffer.allocate(0);
+  // Both need the store's monitor.
+  final ShareCopies copies;
+  final ShareRecovery recovery;
 
   private volatile @Nullable PeerEndpoints cluster;
   private Set<String> reachable = Set.of();
   private long nextSweepNanos;
   private long nextSendNanos;
-  private long sequence;
-  private volatile boolean ownSharesComplete;
 
   public CounterExchange(
       MemberRuntime runtime,
@@ -142,6 +98,21 @@ public final class CounterExchange {
     this.store = store;
     this.onSumsChanged = onSumsChanged;
     this.timer = thread.newTimer(this::run);
+    this.copies = new ShareCopies(config, store, codec);
+    this.recovery =
+        new ShareRecovery(runtime, config, store, copies, () -> timer.runWithin(Duration.ZERO));
+  }
+
+  /** Supplies this member's name and purges. No copy of a share is fetched or served before. */
+  public void setProposalChannel(ProposalChannel channel) {
+    setMember(channel.member(), ShareCopies.Purges.of(channel));
+  }
+
+  void setMember(String name, ShareCopies.Purges purges) {
+    synchronized (store) {
+      recovery.setMember(name);
+      copies.setPurges(purges);
+    }
   }
 
   public void setPeers(PeerEndpoints endpoints) {
@@ -153,7 +124,7 @@ public final class CounterExchange {
 
   /** Queues a changed key of this balancer's share. Needs the store's monitor. */
   void onOwnChange(OpaqueKey key, boolean repeatedUse) {
-    for (Peer peer : peers.values()) {
+    for (CounterPeer peer : peers.values()) {
       peer.unsent.add(key, repeatedUse);
     }
     timer.runBy(nextSendNanos);
@@ -170,7 +141,9 @@ public final class CounterExchange {
    * The other balancers then drop what they still have from the daemon's earlier runs.
    */
   void onOwnSharesComplete() {
-    ownSharesComplete = true;
+    synchronized (store) {
+      recovery.onOwnSharesComplete();
+    }
   }
 
   /** Removes a key from all shares, and returns whether any had it. */
@@ -193,7 +166,7 @@ public final class CounterExchange {
       }
     } catch (RuntimeException e) {
       log.error("Summed counters could not be sent because of an internal error.", e);
-      timer.runBy(runtime.nanoTime() + HEARTBEAT_NANOS);
+      timer.runBy(runtime.nanoTime() + CounterPeer.HEARTBEAT_NANOS);
     }
   }
 
@@ -201,19 +174,20 @@ public final class CounterExchange {
     long now = runtime.nanoTime();
     if (now - nextSweepNanos >= 0) {
       nextSweepNanos = now + SWEEP_NANOS;
-      updateReachable(endpoints.reachableBalancers(), now);
+      updateMembers(endpoints.reachableBalancers(), endpoints.otherBalancers(), now);
       store.sweep();
     }
-    timer.runBy(store.size() > 0 ? nextSweepNanos : now + HEARTBEAT_NANOS / 2);
+    timer.runBy(store.size() > 0 ? nextSweepNanos : now + CounterPeer.HEARTBEAT_NANOS / 2);
     for (String member : reachable) {
+      fetchIfDue(endpoints, member);
       List<OpaqueKey> keys = new ArrayList<>();
       byte[] request = beginRequestIfDue(member, keys, now);
       if (request.length > 0) {
-        bytesSent.addAndGet(request.length);
-        var unused =
-            CompletableFuture.completedFuture(request)
-                .thenCompose(bytes -> endpoints.request(member, bytes))
-                .whenComplete((response, error) -> onResponse(member, keys, response, error));
+        send(
+            endpoints,
+            member,
+            request,
+            (response, error) -> onResponse(member, keys, response, error));
       }
     }
     boolean sumsChanged;
@@ -225,91 +199,138 @@ public final class CounterExchange {
     }
   }
 
-  private void updateReachable(Set<String> members, long nowNanos) {
+  private void send(
+      PeerEndpoints endpoints,
+      String member,
+      byte[] request,
+      BiConsumer<byte @Nullable [], @Nullable Throwable> onDone) {
+    bytesSent.addAndGet(request.length);
+    var unused =
+        CompletableFuture.completedFuture(request)
+            .thenCompose(bytes -> endpoints.request(member, bytes))
+            .whenComplete(onDone);
+  }
+
+  private void updateMembers(Set<String> nowReachable, Set<String> balancers, long nowNanos) {
     synchronized (store) {
-      for (String member : members) {
+      for (String member : nowReachable) {
         if (!reachable.contains(member)) {
           peer(member).receivedNanos = nowNanos;
         }
       }
-      reachable = members;
+      reachable = nowReachable;
+      recovery.retainSources(nowReachable);
+      Set<String> departed = copies.sweep(balancers);
+      store.setDeparted(departed);
+      departed.forEach(member -> peer(member).unsent.replaceWithPass());
     }
   }
 
-  private Peer peer(String member) {
-    return peers.computeIfAbsent(member, absent -> new Peer());
+  private CounterPeer peer(String member) {
+    return peers.computeIfAbsent(
+        member,
+        absent ->
+            new CounterPeer(
+                new KeyQueue(
+                    () -> store.shares(CounterStore.SELF::equals), config.maxMirroredEntries()),
+                runtime.nanoTime()));
+  }
+
+  private void onIncarnation(String member, long current) {
+    if (peer(member).onIncarnation(current, runtime.nanoTime())) {
+      copies.onRestart(member);
+      recovery.onRestart(member);
+      timer.runWithin(Duration.ZERO);
+    }
+  }
+
+  private byte[] header(long sequence) {
+    return ByteBuffer.allocate(1 + 2 * Long.BYTES)
+        .put(REQUEST_TYPE)
+        .putLong(incarnation)
+        .putLong(sequence)
+        .array();
+  }
+
+  private void fetchIfDue(PeerEndpoints endpoints, String member) {
+    ShareRecovery.Request request;
+    synchronized (store) {
+      request = recovery.beginRequestIfDue(member, header(0));
+    }
+    if (request != null) {
+      send(
+          endpoints,
+          member,
+          request.bytes,
+          (response, error) -> onFetched(member, request, response, error));
+    }
+  }
+
+  private void onFetched(
+      String member,
+      ShareRecovery.Request request,
+      byte @Nullable [] response,
+      @Nullable Throwable error) {
+    synchronized (store) {
+      if (response == null || response.length < Long.BYTES) {
+        log.debug("{} did not offer its copies of counters: {}", member, String.valueOf(error));
+        recovery.onFailure(member);
+        return;
+      }
+      try {
+        ByteBuffer from = ByteBuffer.wrap(response);
+        onIncarnation(member, from.getLong());
+        recovery.onResponse(member, request, from);
+      } catch (BufferUnderflowException | IllegalArgumentException e) {
+        log.debug("The copies of counters from {} are unreadable.", member, e);
+        recovery.onFailure(member);
+      }
+    }
+    if (request.isForPage()) {
+      onSumsChanged.run();
+    }
   }
 
   private byte[] beginRequestIfDue(String member, List<OpaqueKey> keys, long nowNanos) {
     synchronized (store) {
-      Peer peer = peer(member);
-      boolean hasKeys = peer.accepting && !peer.unsent.isEmpty();
-      if (peer.requestInFlight || (!hasKeys && nowNanos - peer.sentNanos < HEARTBEAT_NANOS)) {
+      CounterPeer peer = peer(member);
+      boolean maySendKeys = !recovery.holdsKeysFor(member) && peer.accepting;
+      boolean hasKeys = maySendKeys && !peer.unsent.isEmpty();
+      if (!peer.needsRequest(hasKeys, nowNanos)) {
         return new byte[0];
       }
       if (nowNanos - peer.notBeforeNanos < 0) {
         timer.runBy(peer.notBeforeNanos);
         return new byte[0];
       }
-      byte[] request = encode(peer, keys);
-      peer.requestInFlight = true;
-      peer.sentNanos = nowNanos;
-      // Only a backlog may follow at once.
-      peer.notBeforeNanos = nowNanos + (hasKeys && peer.unsent.isEmpty() ? INTERVAL_NANOS : 0);
+      byte[] request =
+          codec.encode(
+              header(peer.nextSequence()),
+              store.shares(CounterStore.SELF::equals),
+              peer.unsent::poll,
+              maySendKeys ? CounterCodec.MAX_ENTRY_BYTES : 0,
+              config.nowMs(),
+              keys);
+      // If this request fails, the member lacks its keys only until they are sent again.
+      peer.sentAll =
+          peer.sentAll
+              || (maySendKeys && peer.unsent.isEmpty() && recovery.areOwnSharesCompleteFor(member));
+      peer.onRequest(hasKeys, nowNanos);
       nextSendNanos = peer.notBeforeNanos;
       return request;
     }
   }
 
-  private byte[] encode(Peer peer, List<OpaqueKey> keys) {
-    List<CounterShare> shares = store.shares(CounterStore.SELF::equals);
-    Map<Scope, Integer> indexes = new HashMap<>();
-    if (buffer.capacity() == 0) {
-      buffer = ByteBuffer.allocate(PeerEndpoints.MAX_REQUEST_BYTES);
-    }
-    buffer.clear().put(REQUEST_TYPE).putLong(incarnation).putLong(++sequence | peer.sentFlags);
-    Varint.write(shares.size(), buffer);
-    for (CounterShare share : shares) {
-      indexes.put(share.scope, indexes.size());
-      Varint.writeBytes(Bytes.utf8(share.scope.name()), buffer);
-      share.layout.encoded.writeTo(buffer);
-    }
-    long nowMs = config.nowMs();
-    int end = peer.accepting ? buffer.position() + MAX_ENTRY_BYTES_PER_REQUEST : 0;
-    for (OpaqueKey key; buffer.position() < end && (key = peer.unsent.poll()) != null; ) {
-      Integer index = indexes.get(key.scope());
-      if (index != null) {
-        CounterShare share = shares.get(index);
-        StickEntry entry = share.get(key);
-        entry = entry == null ? StickEntry.blank(key, share.layout, nowMs) : entry;
-        keys.add(key);
-        Varint.write(index, buffer);
-        Varint.writeBytes(key.key(), buffer);
-        Varint.write(Math.max(0, nowMs - entry.usedMs()), buffer);
-        StickEntryCodec.writeData(Bytes.EMPTY, entry, buffer);
-      }
-    }
-    if (ownSharesComplete && peer.accepting && peer.unsent.isEmpty()) {
-      // If this request fails, the member lacks its keys only until they are sent again.
-      peer.sentFlags = COMPLETE;
-    }
-    return Arrays.copyOf(buffer.array(), buffer.position());
-  }
-
   private void onResponse(
       String member, List<OpaqueKey> keys, byte @Nullable [] response, @Nullable Throwable error) {
     synchronized (store) {
-      Peer peer = peer(member);
-      peer.requestInFlight = false;
-      peer.accepting = response != null && response.length >= Long.BYTES;
-      if (response != null && peer.accepting) {
-        peer.onIncarnation(ByteBuffer.wrap(response).getLong());
+      CounterPeer peer = peer(member);
+      if (response != null && response.length >= Long.BYTES) {
+        peer.onAccepted();
+        onIncarnation(member, ByteBuffer.wrap(response).getLong());
       } else {
         log.debug("{} did not accept counters: {}", member, String.valueOf(error));
-        keys.forEach(peer.unsent::addRemoved);
-        // The retry is an empty heartbeat.
-        peer.sentNanos = runtime.nanoTime() - HEARTBEAT_NANOS;
-        peer.notBeforeNanos = runtime.nanoTime() + RETRY_NANOS;
+        peer.onFailure(keys, runtime.nanoTime());
       }
       if (!peer.unsent.isEmpty()) {
         timer.runBy(peer.notBeforeNanos);
@@ -317,14 +338,26 @@ public final class CounterExchange {
     }
   }
 
-  /** Stores another balancer's counters, and returns the response. */
+  /** Stores another balancer's counters, or serves a copy to it. Returns the response. */
   public byte[] respond(String member, byte[] request) {
     if (!config.sumsAnyTable()) {
       return new byte[0];
     }
+    byte[] response = ByteBuffer.allocate(Long.BYTES).putLong(incarnation).array();
     try {
       synchronized (store) {
-        decode(member, ByteBuffer.wrap(request).position(1));
+        ByteBuffer from = ByteBuffer.wrap(request).position(1);
+        onIncarnation(member, from.getLong());
+        CounterPeer peer = peer(member);
+        long sequence = from.getLong();
+        if (sequence == 0) {
+          boolean confirms = peer.sentAll && peer.accepting && !peer.unsent.isInPass();
+          return copies.respond(member, from, response, confirms);
+        }
+        // The sender has given up on an earlier request, and has sent newer values.
+        if (sequence > peer.lastSequence) {
+          receive(member, peer, sequence, from);
+        }
       }
     } catch (BufferUnderflowException | IllegalArgumentException e) {
       // The sender then counts as silent, which raises a warning.
@@ -332,40 +365,33 @@ public final class CounterExchange {
       return new byte[0];
     }
     onSumsChanged.run();
-    return ByteBuffer.allocate(Long.BYTES).putLong(incarnation).array();
+    return response;
   }
 
-  private void decode(String member, ByteBuffer from) {
-    Peer peer = peer(member);
-    peer.onIncarnation(from.getLong());
-    long number = from.getLong();
-    if (number <= peer.lastSequence) {
-      // The sender has given up on this request, and has sent newer values.
-      return;
-    }
-    boolean completes = number >= COMPLETE && peer.lastSequence < COMPLETE;
-    peer.lastSequence = number;
-    List<TableDefinition> tables = new ArrayList<>();
+  private void receive(String member, CounterPeer peer, long sequence, ByteBuffer from) {
+    boolean completes =
+        sequence >= CounterPeer.COMPLETE && peer.lastSequence < CounterPeer.COMPLETE;
+    peer.lastSequence = sequence;
+    List<TableDefinition> tables = CounterCodec.readTables(from, peer.tables);
     Map<String, TableLayout> layouts = new HashMap<>();
-    List<@Nullable CounterShare> shares = new ArrayList<>();
-    for (int left = Varint.read(from, 0, MAX_TABLES, "the number of tables"); left > 0; left--) {
-      Scope scope = new Scope(Kind.HAPROXY, Varint.readBytes(from).latin1());
-      TableLayout known = peer.tables.get(scope.name());
-      TableLayout layout = known != null && known.skipIfNext(from) ? known : new TableLayout(from);
-      tables.add(new TableDefinition(tables.size(), scope, layout));
-      layouts.put(scope.name(), layout);
-      shares.add(config.isSummed(scope.name()) ? store.define(member, scope, layout) : null);
+    Map<Scope, CounterShare> shares = new HashMap<>();
+    for (TableDefinition table : tables) {
+      layouts.put(table.scope().name(), table.layout());
+      if (config.isSummed(table.scope().name())) {
+        shares.put(table.scope(), store.define(member, table.scope(), table.layout()));
+      }
+    }
+    if (!tables.isEmpty()) {
+      copies.onReceived(member);
     }
     long nowMs = config.nowMs();
     while (from.hasRemaining()) {
-      TableDefinition table = tables.get(Varint.read(from, 0, tables.size() - 1, "a table"));
-      OpaqueKey key = new OpaqueKey(table.scope(), Varint.readBytes(from));
-      StickEntry entry =
-          StickEntryCodec.readData(key, table.layout(), nowMs - Varint.read(from), from);
-      CounterShare share = shares.get(table.id());
+      StickEntry entry = CounterCodec.readEntry(from, tables, nowMs);
+      OpaqueKey key = entry.key();
+      CounterShare share = shares.get(key.scope());
       int keysBefore = store.size();
       if (share != null && entry.isBlank()) {
-        store.remove(share, key);
+        store.withdraw(share, key);
         store.changedSums.addRemoved(key);
       } else if (share != null && store.put(share, entry, peer.mark, nowMs)) {
         store.changedSums.add(key, /* repeatedUse= */ store.size() == keysBefore);
@@ -391,12 +417,7 @@ public final class CounterExchange {
     SortedMap<String, PeerView> view = new TreeMap<>();
     synchronized (store) {
       for (String member : reachable) {
-        Peer peer = peer(member);
-        boolean silent = runtime.nanoTime() - peer.receivedNanos > 5 * HEARTBEAT_NANOS;
-        boolean settled =
-            peer.incarnation != 0
-                && peer.receivedNanos - peer.incarnationNanos > 2 * HEARTBEAT_NANOS;
-        view.put(member, new PeerView(silent, peer.tables, settled));
+        view.put(member, peer(member).view(runtime.nanoTime()));
       }
     }
     return view;

@@ -49,6 +49,23 @@ final class CounterShare {
     return mark == null ? -1 : mark;
   }
 
+  /**
+   * Returns the entry with the higher values of the stored one and a copy, or null if the copy adds
+   * nothing.
+   */
+  @Nullable StickEntry raisedBy(StickEntry copy, long nowMs) {
+    if (!layout.accepts(copy)) {
+      return null;
+    }
+    StickEntry converted = copy.convertTo(layout, null);
+    StickEntry known = get(copy.key());
+    if (known == null || known.isExpiredAt(nowMs)) {
+      return converted.isBlank() || converted.isExpiredAt(nowMs) ? null : converted;
+    }
+    StickEntry merged = known.mergeWith(converted, false, Math.max(known.usedMs(), copy.usedMs()));
+    return merged.hasSameDataAs(known) ? null : merged;
+  }
+
   /** Changes the mark of an entry, if there is one. */
   void setMark(OpaqueKey key, int mark) {
     if (entries.get(

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * across connections. A mark below a completed read's number thus means that HAProxy has lost the
  * entry, and a mark below a connection's first number means that this process has not shown it. The
  * mark is 0 if HAProxy may lack the stored values. In another balancer's share, the mark counts the
- * runs of that balancer's daemon.
+ * runs of that balancer's daemon, and is 0 if only a third member has supplied the entry.
  */
 public final class CounterStore {
   /** The name under which this balancer's shares are stored. No member can have it. */
@@ -45,6 +45,10 @@ public final class CounterStore {
   private final HaproxyConfig config;
   private final ByteBuffer scratch = ByteBuffer.allocate(PeerProtocol.MAX_MESSAGE_BYTES);
   private final Map<Scope, Map<String, CounterShare>> tables = new HashMap<>();
+
+  /** The owners of shares that are no longer members. */
+  private Set<String> departed = Set.of();
+
   private int size;
   private long overflows;
   private long lastOverflowMs;
@@ -127,6 +131,56 @@ public final class CounterStore {
 
   synchronized void remove(CounterShare share, OpaqueKey key) {
     size -= share.remove(key) ? 1 : 0;
+  }
+
+  /**
+   * Removes an entry that its balancer has cleared or evicted. No HAProxy holds the entries of a
+   * departed balancer, so they end with the last member's entry for the key. Otherwise {@code clear
+   * table} on every balancer would leave them.
+   */
+  synchronized void withdraw(CounterShare share, OpaqueKey key) {
+    int before = size;
+    remove(share, key);
+    if (size < before
+        && !departed.isEmpty()
+        && tables.getOrDefault(key.scope(), Map.of()).entrySet().stream()
+            .allMatch(each -> departed.contains(each.getKey()) || each.getValue().mark(key) < 0)
+        && removeEverywhere(key)) {
+      changedSums.addRemoved(key);
+    }
+  }
+
+  /** Also drops the shares of departed balancers whose entries have all expired. */
+  synchronized void setDeparted(Set<String> members) {
+    departed = members;
+    for (Map<String, CounterShare> shares : tables.values()) {
+      shares
+          .entrySet()
+          .removeIf(each -> members.contains(each.getKey()) && each.getValue().size() == 0);
+    }
+  }
+
+  /**
+   * Merges an entry from a third member's copy of another balancer's share. Returns whether that
+   * has changed the share.
+   */
+  synchronized boolean mergeCopy(String owner, StickEntry entry) {
+    Scope scope = entry.key().scope();
+    CounterShare existing = tables.getOrDefault(scope, Map.of()).get(owner);
+    CounterShare share = existing == null ? define(owner, scope, entry.layout()) : existing;
+    long nowMs = config.nowMs();
+    StickEntry merged = share.raisedBy(entry, nowMs);
+    if (merged == null || !put(share, merged, Math.max(0, share.mark(entry.key())), nowMs)) {
+      return false;
+    }
+    changedSums.add(entry.key());
+    return true;
+  }
+
+  synchronized boolean hasEntriesOf(String member) {
+    return tables.values().stream()
+        .map(shares -> shares.get(member))
+        .anyMatch(share -> share != null && share.size() > 0);
   }
 
   /** Removes a key from all shares, and returns whether any had it. */

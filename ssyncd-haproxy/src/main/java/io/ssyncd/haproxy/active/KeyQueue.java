@@ -29,7 +29,7 @@ final class KeyQueue {
   private final Deque<CounterShare> sharesOfPass = new ArrayDeque<>();
   private Iterator<OpaqueKey> keysOfShare = Collections.emptyIterator();
   private final int maxRemoved;
-  private final PackedKeyMap removed = new PackedKeyMap();
+  private PackedKeyMap removed = new PackedKeyMap();
   private Iterator<OpaqueKey> nextRemoved = Collections.emptyIterator();
   private boolean passRequested;
   private long overflows;
@@ -69,6 +69,15 @@ final class KeyQueue {
     sharesOfPass.clear();
     keysOfShare = Collections.emptyIterator();
     passRequested = true;
+  }
+
+  /** Frees the queued keys of a receiver that is not expected to return. */
+  void replaceWithPass() {
+    repeated.clear();
+    changed.clear();
+    removed = removed.size() == 0 ? removed : new PackedKeyMap();
+    nextRemoved = Collections.emptyIterator();
+    addAll();
   }
 
   boolean isEmpty() {

@@ -8,6 +8,7 @@ import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.Deque;
@@ -22,9 +23,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The summed tables of one HAProxy process. Copies their entries into this balancer's shares,
- * refills them after a restart, and writes the other balancers' sums to {@code NAME.others}. Does
- * no I/O. {@link #scopes}, {@link #isFilled} and the queries about one scope are thread-safe. The
- * other methods need the connection's lock.
+ * refills them after a restart or a reboot, and writes the other balancers' sums to {@code
+ * NAME.others}. Does no I/O. {@link #scopes}, {@link #isFilled} and the queries about one scope are
+ * thread-safe. The other methods need the connection's lock.
  *
  * <p>Requests in the first milliseconds of a new process can be lost. The rates of a balancer that
  * has left reach 0 within two periods, and its counters when they expire. After {@code clear
@@ -54,6 +55,9 @@ public final class SummedTables {
 
   /** Whether the previous process had all counts until just before this connection. */
   private final boolean followsFilledProcess;
+
+  /** The earliest last use of any entry that HAProxy has shown. Guarded by the store's monitor. */
+  private long oldestUseMs = Long.MAX_VALUE;
 
   private long lastWriteMs;
   private int read;
@@ -131,6 +135,18 @@ public final class SummedTables {
     }
   }
 
+  /**
+   * Reports how long the process has run. Thread-safe.
+   *
+   * @param inherited whether it has received all entries of its predecessor
+   */
+  public void onUptime(Duration uptime, boolean inherited) {
+    long startMs = config.nowMs() - uptime.toMillis();
+    synchronized (store) {
+      exchange.recovery.onTablesKeptSince(inherited ? Math.min(startMs, oldestUseMs) : startMs);
+    }
+  }
+
   /** Call at the start of each full read and each key scan. */
   public void onReadStarted() {
     read++;
@@ -172,6 +188,7 @@ public final class SummedTables {
 
   private void onOwnEntry(CounterShare share, StickEntry entry, boolean used) {
     long nowMs = config.nowMs();
+    oldestUseMs = entry.isBlank() ? oldestUseMs : Math.min(oldestUseMs, entry.usedMs());
     StickEntry known = used && filled ? null : share.get(entry.key());
     StickEntry next = entry;
     int mark = read;
@@ -210,7 +227,7 @@ public final class SummedTables {
     int sizeBefore = hasMissingEntries() ? ownSize() : 0;
     forEachUnseen(
         (share, key) -> {
-          store.remove(share, key);
+          store.withdraw(share, key);
           exchange.onOwnRemoval(key);
         });
     if (2 * ownSize() < sizeBefore) {
@@ -259,19 +276,21 @@ public final class SummedTables {
           keysToRestore.remove();
         }
       }
+      for (StickEntry entry;
+          to.hasSpace() && (entry = exchange.recovery.pollOwnEntry()) != null; ) {
+        recover(entry, to, nowMs);
+      }
       for (OpaqueKey key; to.hasSpace() && (key = store.changedSums.poll()) != null; ) {
         writeSum(key, to, nowMs);
       }
       filled = filled || (keysToRestore.isEmpty() && !store.changedSums.isInPass());
-      return !filled || !store.changedSums.isEmpty();
+      return !filled || !store.changedSums.isEmpty() || !to.hasSpace();
     }
   }
 
   private void start(boolean startedEmpty, boolean transferComplete) {
     started = true;
-    if (firstRead == 1 && !startedEmpty) {
-      exchange.onOwnSharesComplete();
-    }
+    exchange.recovery.onHaproxyRead(startedEmpty);
     store.retainOwnShares(scope -> ownShare(scope) != null);
     store.changedSums.addAll();
     List<CounterShare> shares = store.shares(CounterStore.SELF::equals);
@@ -291,6 +310,22 @@ public final class SummedTables {
     if (share != null && table != null && entry != null && !entry.isExpiredAt(nowMs)) {
       to.replace(table, null, entry, nowMs);
       store.put(share, entry, read, nowMs);
+    }
+  }
+
+  /** Gives HAProxy an entry that this balancer counted before its host rebooted or was replaced. */
+  private void recover(StickEntry earlier, PeerEncoder to, long nowMs) {
+    CounterShare share = ownShare(earlier.key().scope());
+    TableDefinition table = counted.get(earlier.key().scope());
+    if (share == null || table == null) {
+      return;
+    }
+    StickEntry entry = share.raisedBy(earlier, nowMs);
+    if (entry != null) {
+      to.replace(table, null, entry, nowMs);
+      if (store.put(share, entry, read, nowMs)) {
+        exchange.onOwnChange(entry.key(), /* repeatedUse= */ false);
+      }
     }
   }
 

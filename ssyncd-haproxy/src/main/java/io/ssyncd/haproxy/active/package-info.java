@@ -39,6 +39,8 @@
  *       to one that has restarted.
  *   <li>{@code CounterStore}: Holds all shares, and finds the sums that expire or start a new
  *       period.
+ *   <li>{@code ShareRecovery}: Fetches the shares of absent balancers, and the own share after a
+ *       reboot, from the {@code ShareCopies} of the other members.
  *   <li>{@code CounterSum}: Adds the shares.
  * </ul>
  *

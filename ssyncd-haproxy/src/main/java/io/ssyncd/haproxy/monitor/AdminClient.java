@@ -401,6 +401,9 @@ public final class AdminClient {
       throws IOException, InterruptedException {
     AdminSocket.PeersSection section = socket.findConnectedSection();
     sectionName = section.name();
+    if (!tables.summed().scopes().isEmpty()) {
+      tables.summed().onUptime(socket.process().uptime(), section.transferComplete());
+    }
     update(tables, socket.runAll(POLL));
     Set<String> enabled = unsharedTables.isEmpty() ? Set.of() : Backends.listEnabledProxies(socket);
     // Only the table of a peers section has a slash in its name.

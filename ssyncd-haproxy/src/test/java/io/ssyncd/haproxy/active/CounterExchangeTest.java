@@ -84,6 +84,7 @@ class CounterExchangeTest {
               Connector.system());
       store = new CounterStore(config);
       exchange = new CounterExchange(MemberRuntime.system(), config, store, thread, () -> {});
+      exchange.setMember(name, new ShareRecoveryTest.ExecutedPurges());
       members.put(name, this);
       exchange.setPeers(this);
     }
@@ -95,6 +96,7 @@ class CounterExchangeTest {
             new StickEntry(
                 key, LAYOUT, nowMs, Bytes.EMPTY, new long[] {9, requests, nowMs, requests, 0});
         store.put(store.define(CounterStore.SELF, key.scope(), LAYOUT), entry, 1, nowMs);
+        exchange.onOwnSharesComplete();
         exchange.onOwnChange(key, /* repeatedUse= */ false);
       }
     }

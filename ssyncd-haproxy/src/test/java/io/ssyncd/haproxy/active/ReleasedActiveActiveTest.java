@@ -176,7 +176,10 @@ class ReleasedActiveActiveTest {
 
     @Override
     public CompletableFuture<byte[]> request(String member, byte[] request) {
-      requests.add(request);
+      // Earlier releases ignore the sequence number 0, which asks for copies of shares.
+      if (ByteBuffer.wrap(request).getLong(SEQUENCE) != 0) {
+        requests.add(request);
+      }
       return CompletableFuture.completedFuture(ByteBuffer.allocate(Long.BYTES).putLong(1).array());
     }
 
