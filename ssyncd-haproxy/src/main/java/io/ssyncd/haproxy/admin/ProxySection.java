@@ -32,14 +32,6 @@ public final class ProxySection {
   private static final Set<String> FINAL_ACTIONS =
       Set.of("deny", "redirect", "reject", "return", "silent-drop", "tarpit", "use-service");
 
-  /** A fetch or converter that reads a table. Those of tracked counters start with "sc". */
-  private static final Pattern TABLE_LOOKUP =
-      Pattern.compile(
-          "(?<![\\w.-])(in_table|sc\\d?_\\w+|(?:src|table)_"
-              + "(?:avl|k?bytes|clr|cnt|conn|expire|get|glitch|gp[ct]|http|idle|inc|server|sess|updt)"
-              + "\\w*)(?:\\(([^)]*))?");
-
-  private static final Pattern MAP_LOOKUP = Pattern.compile("(?<![\\w.-])map\\w*\\(([^,)]+)");
   private static final Pattern LOCAL_SOCKET =
       Pattern.compile("(?:unix@|(?=/))(?:.*/)?([^/]+)|(abnsz?@.*|127\\..*|localhost:.*)");
 
@@ -163,7 +155,7 @@ public final class ProxySection {
     return List.copyOf(proxies);
   }
 
-  private static String word(List<String> words, int index) {
+  static String word(List<String> words, int index) {
     return index < words.size() ? words.get(index) : "";
   }
 
@@ -248,10 +240,10 @@ public final class ProxySection {
     } else if (loaded && (action.equals("accept") || action.equals("allow"))) {
       effect = Effect.SKIPS;
     }
-    Set<Resource> uses = loaded ? findUses(expanded) : new LinkedHashSet<>();
+    Set<Resource> uses = loaded ? ResourceUses.find(expanded) : new LinkedHashSet<>();
     if (loaded && (action.startsWith("track-sc") || words.get(0).equals("stick"))) {
       boolean named = word(words, actionIndex + 2).equals("table");
-      uses.add(table(named ? word(words, actionIndex + 3) : ""));
+      uses.add(ResourceUses.table(named ? word(words, actionIndex + 3) : ""));
     }
     if (effect != Effect.NONE || !uses.isEmpty()) {
       String keyword = (String.join(" ", words.subList(0, actionIndex)) + " " + action).strip();
@@ -261,34 +253,6 @@ public final class ProxySection {
 
   private static boolean mentionsHold(List<String> words) {
     return words.stream().anyMatch(word -> word.contains("var(proc.ssyncd_filled"));
-  }
-
-  private static Set<Resource> findUses(List<String> words) {
-    Set<Resource> uses = new LinkedHashSet<>();
-    for (int i = 0; i < words.size(); i++) {
-      if (words.get(i).equals("-f")) {
-        uses.add(file(word(words, i + 1)));
-      }
-      MAP_LOOKUP.matcher(words.get(i)).results().forEach(map -> uses.add(file(map.group(1))));
-      for (Matcher lookup = TABLE_LOOKUP.matcher(words.get(i)); lookup.find(); ) {
-        // The table follows the numbers of a counter or an array element.
-        String table =
-            Objects.requireNonNullElse(lookup.group(2), "").replaceFirst("^(\\d+(,|$)){0,2}", "");
-        // Without a table, a tracked counter reads the one of its track-sc rule.
-        if (!table.isEmpty() || !lookup.group(1).startsWith("sc")) {
-          uses.add(table(table.replaceFirst(",.*", "")));
-        }
-      }
-    }
-    return uses;
-  }
-
-  private static Resource table(String name) {
-    return new Resource(Resource.Type.TABLE, name.replaceFirst("^[^/]+/", "/"));
-  }
-
-  private static Resource file(String name) {
-    return new Resource(Resource.Type.FILE, name.replaceFirst("^(opt|file)@", ""));
   }
 
   /** Returns the rules in the order in which they run. In each set, the inherited ones lead. */

@@ -29,10 +29,7 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Keeps track of the local HAProxy's tables and servers, compares them with the other balancers',
@@ -56,6 +53,7 @@ public final class BalancerMonitor {
   private final HoldCheck holdCheck;
   private final LocalServicesFile localServices;
   private final TableCapacities capacities = new TableCapacities();
+  private final ServerIds serverIds = new ServerIds();
   private long lastPollNanos;
   private long rulesEqualNanos;
   private boolean rulesDiffer;
@@ -65,21 +63,6 @@ public final class BalancerMonitor {
   private List<Object> comparedInputs = List.of();
 
   private volatile Findings findings = new Findings();
-  private volatile ServerLookup lookup = ServerLookup.EMPTY;
-
-  /**
-   * The last address of each server that any balancer has, or that entries still name. It lets a
-   * renamed server keep its clients. Guarded by this object's monitor.
-   */
-  private final SortedMap<String, Server> knownServers = new TreeMap<>();
-
-  private record TableAndServer(String table, String key) {}
-
-  /** The servers whose entries were written with the ID 0. */
-  private final Set<TableAndServer> writtenWithoutId = ConcurrentHashMap.newKeySet();
-
-  /** The unknown servers for which the other balancers have already been asked. */
-  private final Set<TableAndServer> askedFor = ConcurrentHashMap.newKeySet();
 
   public BalancerMonitor(
       MemberRuntime runtime,
@@ -108,20 +91,12 @@ public final class BalancerMonitor {
 
   /** Returns the ID to write with an entry's server, or 0. */
   public int serverId(Scope table, Bytes server) {
-    if (server.length() == 0) {
-      return 0;
-    }
-    String key = server.latin1();
-    int id = lookup.idOf(table.name(), key);
-    if (id == 0) {
-      writtenWithoutId.add(new TableAndServer(table.name(), key));
-    }
-    return id;
+    return serverIds.idOf(table, server);
   }
 
   /** Returns whether the entry's server is known to receive no clients. */
   public boolean hasDownServer(StickEntry entry) {
-    return lookup.isDown(entry.key().scopeName(), entry.server().latin1());
+    return serverIds.lookup().isDown(entry.key().scopeName(), entry.server().latin1());
   }
 
   /** Like {@link AdminClient#inspectNewProcess}, but also updates the server IDs. */
@@ -138,7 +113,7 @@ public final class BalancerMonitor {
    * identify. The leader may just have renamed them. Returns whether another write is needed.
    */
   public boolean identifyNewServers(LocalTables tables, TableView state) {
-    if (!knowsServers() || !askedFor.addAll(writtenWithoutId)) {
+    if (!knowsServers() || !serverIds.markMissingIdsAsRequested()) {
       return false;
     }
     exchange.refresh();
@@ -151,7 +126,7 @@ public final class BalancerMonitor {
       LocalTables tables, OtherBalancers others, Map<String, Set<String>> keys) {
     SortedMap<String, Integer> sizes = new TreeMap<>();
     tables.scopes().forEach(scope -> sizes.put(scope.name(), tables.sizeLimit(scope)));
-    Set<String> nopurge = admin.nopurgeTables();
+    Set<String> nopurge = admin.configuration.nopurgeTables();
     Map<String, Map<String, Integer>> reported = new HashMap<>();
     others.inventories().forEach((member, its) -> reported.put(member, its.tableSizes()));
     capacities.update(sizes, reported, exchange.otherBalancers(), nopurge);
@@ -165,7 +140,7 @@ public final class BalancerMonitor {
         new Inventory(
             sizes,
             admin.servers(),
-            updateLookup(others, keys),
+            serverIds.update(admin.servers(), others, keys),
             rules == null ? null : rules.forTables(sizes::containsKey),
             config.activeActive(),
             comparison.establishedServices(),
@@ -219,7 +194,7 @@ public final class BalancerMonitor {
         !rulesDiffer
             && !comparison.hasDifferences()
             && !backendComparison.hasDifferences()
-            && writtenWithoutId.isEmpty()
+            && !serverIds.hasMissingIds()
             && !config.sumsAnyTable();
     comparedInputs = stable ? inputs : List.of();
     comparedNanos = now;
@@ -237,7 +212,7 @@ public final class BalancerMonitor {
         admin.snapshot(),
         others,
         comparison.establishedServices(),
-        writtenWithoutId.isEmpty(),
+        !serverIds.hasMissingIds(),
         link.counterExchange().view());
     for (Scope scope : tables.scopes()) {
       Collections.addAll(inputs, tables.sizeLimit(scope), tables.hasOversizedKeys(scope));
@@ -253,15 +228,21 @@ public final class BalancerMonitor {
   private Findings compare(LocalTables tables, TableView state, OtherBalancers others) {
     Findings found = new Findings();
     StickTableCheck.run(
-        config, tables, admin.unsharedTables(), admin.disabledTables(), state, others, found);
+        config,
+        tables,
+        admin.tableListing.unsharedTables(),
+        admin.tableListing.disabledTables(),
+        state,
+        others,
+        found);
 
     List<Server> servers = admin.servers();
     Map<String, Set<String>> keys = servers == null ? Map.of() : findServerKeys(state);
     publish(tables, others, keys);
     comparison.compare(
         Objects.requireNonNullElse(servers, List.of()),
-        admin.hostAddresses(),
-        lookup,
+        admin.configuration.hostAddresses(),
+        serverIds.lookup(),
         others,
         keys,
         runtime.nanoTime(),
@@ -269,14 +250,16 @@ public final class BalancerMonitor {
     localServices.store(comparison.establishedServices());
     if (servers != null) {
       rewriteIfIdsAreKnownNow(tables, keys);
-      holdCheck.run(admin.sections(), tables.sharedNames(), servers, admin.overrides(), found);
-      holdCheck.checkTransfer(admin.brokenTransfer(), tables.sharedNames(), found);
+      holdCheck.run(
+          admin.configuration.sections(), tables.sharedNames(), servers, admin.overrides(), found);
+      holdCheck.checkTransfer(admin.configuration.brokenTransfer(), tables.sharedNames(), found);
     }
     backendComparison.compare(admin.backends(), servers, others, runtime.nanoTime(), found);
     compareRules(others, found);
     compareModes(others, found);
     checkRelease(found);
-    CounterCheck counters = new CounterCheck(config, tables, admin.byteRateFactors(), found);
+    CounterCheck counters =
+        new CounterCheck(config, tables, admin.configuration.byteRateFactors(), found);
     counters.checkLocalTables(admin.hasPlainPeers());
     counters.checkOtherBalancers(
         link.counterExchange().view(),
@@ -346,12 +329,7 @@ public final class BalancerMonitor {
   }
 
   private boolean rewriteIfIdsAreKnownNow(LocalTables tables, Map<String, Set<String>> keys) {
-    Predicate<TableAndServer> unused =
-        each -> !keys.getOrDefault(each.table(), Set.of()).contains(each.key());
-    Predicate<TableAndServer> known = each -> lookup.idOf(each.table(), each.key()) != 0;
-    writtenWithoutId.removeIf(unused);
-    askedFor.removeIf(unused.or(known));
-    boolean rewrite = writtenWithoutId.stream().anyMatch(known);
+    boolean rewrite = serverIds.areMissingIdsKnownNow(keys);
     if (rewrite) {
       tables.requestFullWrite();
     }
@@ -360,7 +338,7 @@ public final class BalancerMonitor {
 
   /** Call when a full write begins, because it visits all entries again. */
   public void forgetEntriesWithoutId() {
-    writtenWithoutId.clear();
+    serverIds.forgetMissingIds();
   }
 
   private static Map<String, Set<String>> findServerKeys(TableView state) {
@@ -377,34 +355,6 @@ public final class BalancerMonitor {
       }
     }
     return keys;
-  }
-
-  /** Rebuilds the lookup, and returns the known servers that this balancer lacks. */
-  private synchronized List<Server> updateLookup(
-      OtherBalancers others, Map<String, Set<String>> keys) {
-    List<Server> servers = admin.servers();
-    if (servers == null) {
-      lookup = ServerLookup.EMPTY;
-      return List.of();
-    }
-    Set<String> named = keys.values().stream().flatMap(Set::stream).collect(Collectors.toSet());
-    Predicate<Server> isNamed =
-        server -> named.contains(server.name()) || named.contains(server.address());
-    for (Inventory other : others.inventories().values()) {
-      other.formerServers().forEach(server -> knownServers.putIfAbsent(server.fullName(), server));
-    }
-    knownServers.values().removeIf(isNamed.negate());
-    Stream.concat(
-            others.inventories().values().stream(), Stream.ofNullable(others.leaderInventory()))
-        .flatMap(inventory -> Stream.ofNullable(inventory.servers()).flatMap(List::stream))
-        .forEach(server -> knownServers.put(server.fullName(), server));
-    Map<String, Server> lacking = new TreeMap<>(knownServers);
-    for (Server server : servers) {
-      knownServers.put(server.fullName(), server);
-      lacking.remove(server.fullName());
-    }
-    lookup = new ServerLookup(servers, lacking.values(), keys);
-    return lacking.values().stream().filter(isNamed).toList();
   }
 
   private void reportWhatIsNotChecked(OtherBalancers others, Findings to) {

@@ -126,7 +126,9 @@ public record DeploymentGoal(
   }
 
   private static List<ServerRow> parse(String listing) throws IOException {
-    return listing.contains("Can't find backend") ? List.of() : ServerRow.parseAll(listing, ALL);
+    return listing.contains("Can't find backend")
+        ? List.of()
+        : ServerListing.parseAll(listing, ALL);
   }
 
   /** Returns whether there is a DNS name none of whose slots has an address. */

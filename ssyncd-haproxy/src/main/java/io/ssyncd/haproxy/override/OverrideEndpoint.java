@@ -47,15 +47,8 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   /** The longest wait for a poll or a commit. The readiness check reports what takes longer. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(3);
 
-  /** Large maps are not read at every poll. */
-  private static final Duration POLL_INTERVAL = Duration.ofMillis(500);
-
   /** A log entry with this many overrides is probably one part of a larger change. */
   private static final int LARGE_BATCH = 100;
-
-  private static final Duration BATCH_GAP = Duration.ofMillis(400);
-  private static final Duration MAX_SETTLING = Duration.ofSeconds(10);
-  private static final Duration RETRY_DELAY = Duration.ofMillis(50);
 
   private static final Logger log = LoggerFactory.getLogger(OverrideEndpoint.class);
 
@@ -63,31 +56,16 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   private final OverrideConfig config;
   private final OutdatedKeys outdatedKeys = new OutdatedKeys();
   private final ProposalArbiter arbiter = new ProposalArbiter();
+  private final PollScheduler polls;
   private final BalancerSurvey survey;
   private volatile @Nullable ProposalChannel channel;
   private volatile MemberRuntime.@Nullable Worker thread;
-  private volatile OverrideSynchronizer.@Nullable Status status;
-
-  // The following fields are guarded by this object's monitor.
-  private boolean pollRequested;
-  private boolean readAll;
-  private int holdsWaiting;
-  private @Nullable Instant appliedProcess;
-  private boolean purged;
-  private boolean closed;
-  private long pollsStarted;
-  private long pollsEnded;
-  private long settledNanos;
 
   OverrideEndpoint(MemberRuntime runtime, OverrideConfig config) {
     this.runtime = runtime;
-    this.settledNanos = runtime.nanoTime();
+    this.polls = new PollScheduler(runtime);
     this.config = config;
-    survey = new BalancerSurvey(runtime, config, this::hasOverrides);
-  }
-
-  private synchronized boolean hasOverrides(Instant started) {
-    return started.equals(appliedProcess);
+    survey = new BalancerSurvey(runtime, config, polls::hasOverrides);
   }
 
   public OverrideConfig config() {
@@ -108,78 +86,18 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   private void run(ProposalChannel proposals) {
     try (OverrideSynchronizer synchronizer =
         new OverrideSynchronizer(
-            runtime, config, proposals, outdatedKeys, this::requestPoll, this::onApplied)) {
+            runtime, config, proposals, outdatedKeys, polls::requestPoll, polls::onApplied)) {
       for (boolean last = false; !last; ) {
-        boolean all;
-        synchronized (this) {
-          awaitNextPoll();
-          last = closed;
-          all = readAll || closed;
-          pollRequested = false;
-          readAll = false;
-          pollsStarted++;
-          if (purged) {
-            synchronizer.requestCheckpoint();
-            purged = false;
-          }
+        PollScheduler.Poll poll = polls.beginNext();
+        last = poll.isLast();
+        if (poll.followsPurge()) {
+          synchronizer.requestCheckpoint();
         }
-        publish(synchronizer.poll(all));
+        polls.publish(synchronizer.poll(poll.readsAll()));
       }
     } catch (InterruptedException closing) {
       Thread.currentThread().interrupt();
     }
-  }
-
-  private synchronized void onApplied(Instant started) {
-    appliedProcess = started;
-    runtime.wakeAll(this);
-  }
-
-  /** Lets the parts of a large change arrive first, so that they take effect together. */
-  private synchronized void awaitNextPoll() throws InterruptedException {
-    long deadline = runtime.nanoTime() + (pollsStarted == 0 ? 0 : POLL_INTERVAL.toNanos());
-    while (!pollRequested && !closed && runtime.nanoTime() < deadline) {
-      waitUntil(deadline);
-    }
-    deadline = runtime.nanoTime() + MAX_SETTLING.toNanos();
-    while (!closed
-        && !readAll
-        && holdsWaiting == 0
-        && runtime.nanoTime() < Math.min(settledNanos, deadline)) {
-      waitUntil(Math.min(settledNanos, deadline));
-    }
-  }
-
-  /** Needs this object's monitor, and can return early. */
-  private void waitUntil(long deadline) throws InterruptedException {
-    runtime.waitOn(this, Duration.ofNanos(deadline - runtime.nanoTime()));
-  }
-
-  private synchronized void publish(OverrideSynchronizer.Status result) {
-    status = result;
-    appliedProcess = result.applied();
-    pollsEnded = pollsStarted;
-    runtime.wakeAll(this);
-  }
-
-  private synchronized void requestPoll() {
-    pollRequested = true;
-    runtime.wakeAll(this);
-  }
-
-  /** Returns the result of a poll that starts after this call, or null after the deadline. */
-  private synchronized OverrideSynchronizer.@Nullable Status pollNow(long deadline)
-      throws InterruptedException {
-    requestPoll();
-    return awaitPoll(pollsStarted + 1, deadline);
-  }
-
-  private synchronized OverrideSynchronizer.@Nullable Status awaitPoll(long number, long deadline)
-      throws InterruptedException {
-    while (pollsEnded < number && runtime.nanoTime() < deadline) {
-      waitUntil(deadline);
-    }
-    return pollsEnded < number ? null : status;
   }
 
   /**
@@ -188,32 +106,15 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
    * @param started identifies the process
    * @return false if that takes too long
    */
-  public synchronized boolean awaitApplied(Instant started) throws InterruptedException {
+  public boolean awaitApplied(Instant started) throws InterruptedException {
     long deadline = runtime.nanoTime() + MAX_WAIT.toNanos();
-    holdsWaiting++;
-    try {
-      while (!started.equals(appliedProcess) && runtime.nanoTime() < deadline) {
-        // The request repeats, because the previous process may not have been told to stop yet.
-        requestPoll();
-        for (long end = runtime.nanoTime() + RETRY_DELAY.toNanos();
-            !started.equals(appliedProcess) && runtime.nanoTime() < end; ) {
-          waitUntil(end);
-        }
-      }
-    } finally {
-      holdsWaiting--;
-    }
-    return started.equals(appliedProcess);
+    return polls.awaitApplied(started, deadline);
   }
 
   @Override
-  public synchronized boolean queuePendingChanges() throws InterruptedException {
+  public boolean queuePendingChanges() throws InterruptedException {
     long deadline = runtime.nanoTime() + MAX_WAIT.toNanos();
-    readAll = true;
-    OverrideSynchronizer.Status result = pollNow(deadline);
-    while (result != null && result.pending() > 0) {
-      result = awaitPoll(pollsEnded + 1, deadline);
-    }
+    polls.pollUntilNothingIsPending(deadline);
     // A change that is still pending has been saved, and is proposed to the next leader.
     return true;
   }
@@ -248,10 +149,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
       outdatedKeys.addAll();
     }
     if (own > 0 || mutations.isEmpty()) {
-      synchronized (this) {
-        settledNanos = own < LARGE_BATCH ? settledNanos : runtime.nanoTime() + BATCH_GAP.toNanos();
-        requestPoll();
-      }
+      polls.onReplicaChanged(/* moreMayFollow= */ own >= LARGE_BATCH);
     }
   }
 
@@ -259,7 +157,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   @Override
   public List<ScopeReport> write(WriteOrder order) throws InterruptedException {
     boolean byOperator = !order.isStandbySync() && !order.promotion();
-    OverrideSynchronizer.Status result = pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
+    OverrideSynchronizer.Status result = polls.pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
     List<ScopeReport> reports = new ArrayList<>();
     for (Map.Entry<Scope, Integer> each : order.table().counts().entrySet()) {
       if (feed().covers(each.getKey()) && order.wants(each.getKey())) {
@@ -280,27 +178,26 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   @Override
   public boolean isOver(ScopeReport report) {
-    return isApplied(report.scope(), status);
+    return isApplied(report.scope(), polls.status());
   }
 
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) throws InterruptedException {
     outdatedKeys.addAll();
-    var unused = pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
+    var unused = polls.pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
     return Collections.emptySortedMap();
   }
 
   @Override
-  public synchronized void forgetDeleted(TableView table) throws InterruptedException {
+  public void forgetDeleted(TableView table) throws InterruptedException {
     // The first poll removes the keys from HAProxy, and the second from the state files.
-    var unused = pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
-    purged = true;
-    requestPoll();
+    var unused = polls.pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
+    polls.onPurged();
   }
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    OverrideSynchronizer.Status now = status;
+    OverrideSynchronizer.Status now = polls.status();
     MemberRuntime.Worker polling = thread;
     if (polling != null && polling.ended().isDone()) {
       return Optional.of(Readiness.notReady("the polling of HAProxy has failed; see the log"));
@@ -313,20 +210,20 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   @Override
   public List<Warning> warnings() {
-    OverrideSynchronizer.Status now = status;
+    OverrideSynchronizer.Status now = polls.status();
     return now == null ? List.of() : now.findings().warnings();
   }
 
   @Override
   public SourceStatus status() {
-    OverrideSynchronizer.Status now = status;
+    OverrideSynchronizer.Status now = polls.status();
     return new SourceStatus(
         now != null && now.connected(), now == null ? 0 : now.changes(), 0, List.of());
   }
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    OverrideSynchronizer.Status now = status;
+    OverrideSynchronizer.Status now = polls.status();
     List<NodeStatus.QueueStatus> queues = new ArrayList<>();
     queues.add(
         new NodeStatus.QueueStatus(
@@ -340,7 +237,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   @Override
   public List<Figure> figures() {
-    OverrideSynchronizer.Status now = status;
+    OverrideSynchronizer.Status now = polls.status();
     return config.descriptor().figures(now == null ? 0 : now.size());
   }
 
@@ -391,7 +288,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   @Override
   public void resync() {
-    requestPoll();
+    polls.requestPoll();
   }
 
   /**
@@ -400,10 +297,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   @Override
   public void close() {
     survey.close();
-    synchronized (this) {
-      closed = true;
-      runtime.wakeAll(this);
-    }
+    polls.close();
     MemberRuntime.Worker polling = thread;
     if (polling != null) {
       try {

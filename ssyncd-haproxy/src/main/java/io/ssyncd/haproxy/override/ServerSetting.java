@@ -1,6 +1,7 @@
 package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.override.OverrideReview.History;
 import io.ssyncd.haproxy.override.RuntimeState.Relevance;
 import io.ssyncd.haproxy.override.ServerInstance.Cause;
 import io.ssyncd.log.io.FieldReader;
@@ -37,35 +38,6 @@ final class ServerSetting {
   }
 
   /**
-   * What the overrides of the key have meant for this server. It outlasts reloads, and ends when
-   * the key has no override.
-   *
-   * @param changeId the override that was reviewed last
-   * @param ended whether that override has ended here, which is final
-   * @param applied the value of the last override that applied and has not ended, or empty
-   * @param anyAddress whether that one had no address. Its reversion must then have none either.
-   * @param replaced whether this server's arrival has ended an override. Further ones may come from
-   *     the same script as it replaces the server on the other balancers.
-   */
-  private record History(
-      long changeId, boolean ended, String applied, boolean anyAddress, boolean replaced) {
-    static final History NONE = new History(0, false, "", false, false);
-
-    /**
-     * Once the file has taken over an override's value, a rollback of that file must not revive it.
-     */
-    History afterLoading(String newConfigured) {
-      return ended || applied.equals(newConfigured)
-          ? new History(changeId, true, "", false, replaced)
-          : NONE;
-    }
-
-    History endedFor(OverrideRecord override, boolean byReplacement) {
-      return new History(override.changeId(), true, "", false, replaced || byReplacement);
-    }
-  }
-
-  /**
    * One read of all servers.
    *
    * @param previousMs when this process or its predecessor was read before
@@ -78,17 +50,8 @@ final class ServerSetting {
   final String name;
   final String configured;
 
-  private final String server;
-  private final String firstAddress;
-
-  /** The key of its override, or empty while the server is not replicated. */
-  private String key = "";
-
-  /** The key that the server's address would have, if it comes from DNS. Otherwise empty. */
-  private String addressKey = "";
-
-  /** The fixed address of a server that its file disables. Otherwise empty. */
-  private String spareAddress = "";
+  private final SettingIdentity identity;
+  private final OverrideReview review = new OverrideReview();
 
   private String value;
 
@@ -112,8 +75,6 @@ final class ServerSetting {
   /** The value that an operator has set on this balancer, until another one applies, or empty. */
   private String commanded = "";
 
-  private History history = History.NONE;
-
   /**
    * Whether an operator changed the value before ssyncd first read the process. It is not saved.
    */
@@ -122,23 +83,12 @@ final class ServerSetting {
   /** When an operator last changed the value here. It is not saved. */
   private long commandedMs;
 
-  // The results of the last review. They are not saved.
-  private @Nullable OverrideRecord override;
-  private Relevance relevance = Relevance.CURRENT;
-
-  /** Whether the override is recent, and the last review was its first. */
-  private boolean justArrived;
-
-  /** When {@link ServerInstance#REPLACEMENT_GRACE} ends, if it is running. */
-  private long obsoleteMs = Long.MAX_VALUE;
-
   private ServerSetting(ServerRow row, String name) {
     this.backend = new Scope(Kind.HAPROXY_SERVER, row.backend());
-    this.server = row.name();
+    this.identity = new SettingIdentity(row.name(), row.address(), /* key= */ "");
     this.name = name;
     this.configured =
         name.equals(WEIGHT) ? row.configuredWeight() : row.isDisabledInFile() ? MAINTENANCE : READY;
-    this.firstAddress = row.address();
     this.value = configured;
   }
 
@@ -173,10 +123,10 @@ final class ServerSetting {
     ServerSetting setting = new ServerSetting(row, name);
     if (before != null && before.hasTargetOf(row)) {
       setting.instance = before.instance;
-      setting.history =
+      setting.review.history =
           before.configured.equals(setting.configured)
-              ? before.history
-              : before.history.afterLoading(setting.configured);
+              ? before.review.history
+              : before.review.history.afterLoading(setting.configured);
       setting.commanded = before.commanded;
       setting.unmanaged = restored && before.unmanaged;
     } else if (before != null || removedTarget != null) {
@@ -195,7 +145,9 @@ final class ServerSetting {
   private static ServerInstance newInstance(
       ServerRow row, @Nullable ServerSetting previous, Read read, Cause cause) {
     long knownMs =
-        previous == null || previous.override == null ? 0 : previous.override.changedMs();
+        previous == null || previous.review.override == null
+            ? 0
+            : previous.review.override.changedMs();
     return new ServerInstance(
         row.target(), Math.max(knownMs, read.previousMs() - 1), read.nowMs(), cause);
   }
@@ -203,26 +155,35 @@ final class ServerSetting {
   private boolean hasTargetOf(ServerRow row) {
     return instance != null
         ? instance.target().equals(row.target())
-        : !row.dnsName().isEmpty() || firstAddress.equals(row.address());
+        : !row.dnsName().isEmpty() || identity.firstAddress.equals(row.address());
   }
 
   ServerSetting(FieldReader from) {
     backend = new Scope(Kind.HAPROXY_SERVER, from.readUtf8());
-    server = from.readLatin1();
+    String server = from.readLatin1();
     name = from.readLatin1();
     configured = from.readLatin1();
-    firstAddress = from.readLatin1();
-    key = from.readLatin1();
+    identity =
+        new SettingIdentity(
+            server, /* firstAddress= */ from.readLatin1(), /* key= */ from.readLatin1());
     value = from.readLatin1();
     planned = from.readLatin1();
     awaitsEnabling = from.readBoolean();
     // This holds for a state file of release 1.2.0. A later one has a history of its own.
-    history = new History(0, false, value, !value.equals(configured), false);
+    review.history = new History(0, false, value, !value.equals(configured), false);
   }
 
   void encode(FieldWriter to) {
     to.writeUtf8(backend.name());
-    Stream.of(server, name, configured, firstAddress, key, value, planned).forEach(to::writeLatin1);
+    Stream.of(
+            identity.server,
+            name,
+            configured,
+            identity.firstAddress,
+            identity.key(),
+            value,
+            planned)
+        .forEach(to::writeLatin1);
     to.writeBoolean(awaitsEnabling);
   }
 
@@ -230,8 +191,10 @@ final class ServerSetting {
   void encodeHistory(FieldWriter to) {
     to.writeAll(Stream.ofNullable(instance).toList(), each -> each.encode(to));
     to.writeBoolean(reach == Reach.NONE).writeBoolean(unmanaged).writeLatin1(commanded);
-    to.writeI64(history.changeId()).writeBoolean(history.ended()).writeLatin1(history.applied());
-    to.writeBoolean(history.anyAddress()).writeBoolean(history.replaced());
+    to.writeI64(review.history.changeId())
+        .writeBoolean(review.history.ended())
+        .writeLatin1(review.history.applied());
+    to.writeBoolean(review.history.anyAddress()).writeBoolean(review.history.replaced());
   }
 
   void decodeHistory(FieldReader from) {
@@ -239,7 +202,7 @@ final class ServerSetting {
     reach = from.readBoolean() ? Reach.NONE : reach;
     unmanaged = from.readBoolean();
     commanded = from.readLatin1();
-    history =
+    review.history =
         new History(
             from.readI64(),
             from.readBoolean(),
@@ -253,40 +216,32 @@ final class ServerSetting {
   }
 
   String key() {
-    return key;
+    return identity.key();
   }
 
   String target() {
-    return instance == null ? firstAddress : instance.target();
+    return instance == null ? identity.firstAddress : instance.target();
   }
 
   String fullName() {
-    return backend.name() + "/" + server;
+    return backend.name() + "/" + identity.server;
   }
 
   /** Returns the keys of the overrides that can apply. */
   List<String> keys() {
-    return Stream.of(key, addressKey).filter(each -> !each.isEmpty()).toList();
-  }
-
-  /**
-   * Returns whether a script has given a disabled server another address. Addresses are not
-   * replicated, so the same name can mean another machine, or a placeholder, on other balancers.
-   */
-  private boolean isReaddressed() {
-    return !spareAddress.isEmpty() && !spareAddress.equals(firstAddress);
+    return identity.keys();
   }
 
   /**
    * Accepts a new row, and reports an operator's change.
    *
-   * @param identity see {@link ServerRow#identify}; empty if the server has none
+   * @param serverIdentity see {@link ServerRow#identify}; empty if the server has none
    * @param firstRow whether this setting was created from the row
    * @param wanted the overrides of the backend
    */
   void update(
       ServerRow row,
-      String identity,
+      String serverIdentity,
       Reach newReach,
       boolean firstRow,
       Read read,
@@ -300,20 +255,18 @@ final class ServerSetting {
       // leaves the server in maintenance, which must not spread.
       instance = newInstance(row, this, read, Cause.OTHER);
       unmanaged = true;
-      history = History.NONE;
+      review.history = History.NONE;
       value = newValue.equals(MAINTENANCE) ? newValue : value;
     } else if (reach == Reach.NONE && newReach != Reach.NONE && unmanaged) {
       // The settings now name the backend, so a change that is in force here applies everywhere.
       value = configured;
     }
     reach = newReach;
-    spareAddress = row.isDisabledInFile() && row.dnsName().isEmpty() ? row.address() : "";
-    String newKey = identity.isEmpty() || isReaddressed() ? "" : identity + " " + name;
+    String oldKey = key();
+    identity.update(row, serverIdentity, name);
     // A slot that DNS has given another address keeps its state, which then belongs to no override.
-    boolean sameServer = !newKey.isEmpty() && (firstRow || newKey.equals(key));
-    history = sameServer ? history : History.NONE;
-    key = newKey;
-    addressKey = key.isEmpty() || row.dnsName().isEmpty() ? "" : row.address() + " " + name;
+    boolean sameServer = !key().isEmpty() && (firstRow || key().equals(oldKey));
+    review.history = sameServer ? review.history : History.NONE;
     awaitsEnabling &= newValue.equals(MAINTENANCE);
     unmanaged |= firstRow && reach == Reach.NONE;
     if (sameServer && !awaitsEnabling && !newValue.equals(value) && !newValue.equals(planned)) {
@@ -329,12 +282,12 @@ final class ServerSetting {
         boolean withTarget =
             reach != Reach.NONE
                 && reach != Reach.ANY_ADDRESS
-                && !history.anyAddress()
-                && !keyIn(wanted).equals(addressKey);
+                && !review.history.anyAddress()
+                && !identity.followsAddressIn(wanted);
         to.accept(
             new RuntimeState.Change(
                 backend,
-                keyIn(wanted),
+                identity.keyIn(wanted),
                 List.of(configured),
                 List.of(occurrence(value)),
                 List.of(instance.stamp(occurrence(newValue), withTarget, read)),
@@ -347,7 +300,7 @@ final class ServerSetting {
   }
 
   private Occurrence occurrence(String ofValue) {
-    return Occurrence.ofSetting(ofValue, name.equals(STATE) ? spareAddress : "");
+    return Occurrence.ofSetting(ofValue, name.equals(STATE) ? identity.spareAddress() : "");
   }
 
   /**
@@ -357,29 +310,20 @@ final class ServerSetting {
    * @param historyLost whether only the override's own list can tell that it has ended here
    */
   void review(@Nullable OverrideRecord found, String self, boolean historyLost, long nowMs) {
-    // Each balancer that follows changes the record, and thereby restarts the grace period.
-    long previousObsoleteMs =
-        found != null && override != null && found.supersededOn().equals(override.supersededOn())
-            ? obsoleteMs
-            : Long.MAX_VALUE;
-    boolean wasObsolete = relevance == Relevance.OBSOLETE;
-    obsoleteMs = Long.MAX_VALUE;
-    override = found;
-    justArrived =
-        found != null
-            && found.changeId() != history.changeId()
-            && nowMs - found.changedMs() < ServerInstance.NEXT_SERVER_MS;
+    long previousObsoleteMs = review.obsoleteMsIfSameAs(found);
+    boolean wasObsolete = review.relevance == Relevance.OBSOLETE;
+    review.begin(found, nowMs);
     if (instance == null || found == null || found.occurrences().isEmpty()) {
-      history = History.NONE;
+      review.history = History.NONE;
       commanded = "";
-      relevance = Relevance.CURRENT;
+      review.relevance = Relevance.CURRENT;
       return;
     }
     if (historyLost && !found.isReversion() && found.supersededOn().contains(self)) {
-      history = history.endedFor(found, /* byReplacement= */ false);
+      review.history = review.history.endedFor(found, /* byReplacement= */ false);
     }
-    relevance = judge(instance, found);
-    if (relevance != Relevance.ENDED
+    review.relevance = judge(instance, found);
+    if (review.relevance != Relevance.ENDED
         || !found.member().equals(self)
         || found.isReversion()
         || awaitsEnabling
@@ -390,11 +334,11 @@ final class ServerSetting {
     if (instance.cause() == Cause.ADDED
         && (reach == Reach.ANY_ADDRESS
             || instance.target().equals(ServerInstance.targetOf(found)))) {
-      obsoleteMs =
+      review.obsoleteMs =
           Math.min(previousObsoleteMs, nowMs + ServerInstance.REPLACEMENT_GRACE.toMillis());
     }
-    relevance = nowMs < obsoleteMs ? Relevance.REPLACED : Relevance.OBSOLETE;
-    if (relevance == Relevance.OBSOLETE && !wasObsolete) {
+    review.relevance = nowMs < review.obsoleteMs ? Relevance.REPLACED : Relevance.OBSOLETE;
+    if (review.relevance == Relevance.OBSOLETE && !wasObsolete) {
       log.info(
           "{} was added again and enabled here, but not on all balancers. The others now return to"
               + " its configured {}.",
@@ -404,15 +348,15 @@ final class ServerSetting {
   }
 
   private Relevance judge(ServerInstance own, OverrideRecord found) {
-    boolean known = found.changeId() == history.changeId();
+    boolean known = found.changeId() == review.history.changeId();
     // A spare server accepts the override so that hasFailed reports it.
     boolean forOtherServer =
         reach != Reach.ANY_ADDRESS
             && own.hasOtherAddressThan(found)
-            && !((reach == Reach.SAME_OR_PERMANENT_ADDRESS || !spareAddress.isEmpty())
+            && !((reach == Reach.SAME_OR_PERMANENT_ADDRESS || !identity.spareAddress().isEmpty())
                 && own.differsPermanentlyFrom(found));
     if (forOtherServer && !known) {
-      return history.applied().isEmpty() || history.applied().equals(configured)
+      return review.history.applied().isEmpty() || review.history.applied().equals(configured)
           ? Relevance.ENDED
           : Relevance.DISPLACING;
     }
@@ -421,21 +365,21 @@ final class ServerSetting {
     boolean scriptHasPassed =
         found.isReplacedAtOrigin()
             && !commanded.equals(newValue)
-            && (history.replaced() || own.wasAddedJustBefore(found));
+            && (review.history.replaced() || own.wasAddedJustBefore(found));
 
-    if (forOtherServer || older || scriptHasPassed || (known && history.ended())) {
-      history = history.endedFor(found, older && !found.isReversion());
+    if (forOtherServer || older || scriptHasPassed || (known && review.history.ended())) {
+      review.history = review.history.endedFor(found, older && !found.isReversion());
       return Relevance.ENDED;
     }
     boolean applies =
         !found.isReversion() && (found.replaces(List.of(configured)) || newValue.equals(value));
-    history =
+    review.history =
         new History(
             found.changeId(),
             false,
             applies ? newValue : "",
             applies && ServerInstance.targetOf(found).isEmpty(),
-            history.replaced());
+            review.history.replaced());
     commanded = commanded.equals(newValue) ? commanded : "";
     // A reversion that waits for an unreachable balancer must not undo a later local change.
     unmanaged &= known && !applies;
@@ -443,12 +387,12 @@ final class ServerSetting {
   }
 
   Relevance relevance() {
-    return relevance;
+    return review.relevance;
   }
 
   /** Returns when {@link #review} must be repeated although nothing has changed. */
   long nextReviewMs() {
-    return relevance == Relevance.OBSOLETE ? Long.MAX_VALUE : obsoleteMs;
+    return review.nextMs();
   }
 
   /**
@@ -457,16 +401,14 @@ final class ServerSetting {
    */
   boolean isNormallyInService() {
     return configured.equals(READY)
-        && !key.isEmpty()
+        && !key().isEmpty()
         && !awaitsEnabling
         && (!unmanaged || value.equals(READY));
   }
 
   /** Returns whether an override holds the server in maintenance or drains it, or is about to. */
   boolean isHeld() {
-    return isNormallyInService()
-        && (relevance == Relevance.DISPLACING
-            || (relevance == Relevance.CURRENT && override != null && !override.isReversion()));
+    return isNormallyInService() && review.hasOverrideInForce();
   }
 
   boolean wasChangedBeforeFirstRead() {
@@ -484,18 +426,20 @@ final class ServerSetting {
 
   /** Returns whether new clients will be kept away once the reviewed override is written. */
   boolean willExcludeServer() {
-    return history.applied().isEmpty() ? excludesServer() : excludesServer(history.applied());
+    return review.history.applied().isEmpty()
+        ? excludesServer()
+        : excludesServer(review.history.applied());
   }
 
   /** Ends the override here if it would take the server out of service. */
   void keepInService() {
+    OverrideRecord override = review.override;
     if (override != null && willExcludeServer()) {
       log.warn(
           "{} stays in service. Its override was missing after a reload, and the backend's other"
               + " servers were disabled meanwhile. Repeat the command if it should still apply.",
           fullName());
-      history = history.endedFor(override, /* byReplacement= */ false);
-      relevance = Relevance.ENDED;
+      review.end(override);
     }
   }
 
@@ -510,6 +454,7 @@ final class ServerSetting {
 
   /** Returns whether the hold's balancer had just added another server. */
   boolean isHeldAfterAddition() {
+    OverrideRecord override = review.override;
     return isHeld() && override != null && ServerInstance.followsAddition(override);
   }
 
@@ -522,56 +467,41 @@ final class ServerSetting {
    *     evidence of an addition expires.
    */
   void releaseIfReplacedAtOrigin(boolean lastResort, boolean visited) {
+    OverrideRecord override = review.override;
     if (isHeld()
         && commanded.isEmpty()
         && override != null
-        && (relevance == Relevance.DISPLACING
-            || override.isReplacedAtOrigin()
-            || (isHeldAfterAddition() && ((justArrived && !visited) || override.hasEndedAtOrigin()))
-            || (lastResort && override.hasEndedAtOrigin()))) {
+        && review.stemsFromReplacement(override, lastResort, visited)) {
       log.warn(
           "{} returns to service, because {} is replacing servers, and this balancer has too"
               + " few other servers. Replace each server on all balancers before the next.",
           fullName(),
           override.member());
-      history = history.endedFor(override, /* byReplacement= */ false);
-      relevance = Relevance.ENDED;
+      review.end(override);
     }
   }
 
-  /** Until DNS responds, all slots of a template can have one address, and follow its override. */
-  private String keyIn(Map<String, Occurrence> wanted) {
-    return !wanted.containsKey(key) && wanted.containsKey(addressKey) ? addressKey : key;
-  }
-
   private String wantedValue(Map<String, Occurrence> wanted) {
-    Occurrence applying = wanted.get(keyIn(wanted));
-    if (applying != null && !isForOtherAddress(applying)) {
+    Occurrence applying = wanted.get(identity.keyIn(wanted));
+    if (applying != null && !identity.isForOtherAddress(applying)) {
       return applying.value();
     }
     return unmanaged
         ? value
-        : relevance == Relevance.DISPLACING && !history.applied().isEmpty()
-            ? history.applied()
+        : review.relevance == Relevance.DISPLACING && !review.history.applied().isEmpty()
+            ? review.history.applied()
             : configured;
-  }
-
-  /** Enabling a placeholder would send clients nowhere. */
-  private boolean isForOtherAddress(Occurrence wanted) {
-    return !wanted.anchor().key().isEmpty()
-        && !spareAddress.isEmpty()
-        && !wanted.anchor().key().equals(spareAddress);
   }
 
   boolean isOutdated(Map<String, Occurrence> wanted) {
     String wantedValue = wantedValue(wanted);
     refused = refused.equals(wantedValue) ? refused : "";
-    return !key.isEmpty() && !awaitsEnabling && refused.isEmpty() && !wantedValue.equals(value);
+    return !key().isEmpty() && !awaitsEnabling && refused.isEmpty() && !wantedValue.equals(value);
   }
 
   boolean hasFailed(Map<String, Occurrence> wanted) {
-    Occurrence applying = wanted.get(key);
-    return !refused.isEmpty() || (applying != null && isForOtherAddress(applying));
+    Occurrence applying = wanted.get(key());
+    return !refused.isEmpty() || (applying != null && identity.isForOtherAddress(applying));
   }
 
   void planWrite(Map<String, Occurrence> wanted) {
@@ -599,7 +529,7 @@ final class ServerSetting {
   Optional<String> describeHold() {
     boolean held =
         name.equals(STATE)
-            && !key.isEmpty()
+            && !key().isEmpty()
             && !unmanaged
             && !value.equals(READY)
             && !value.equals(configured);
@@ -608,14 +538,14 @@ final class ServerSetting {
 
   /** Says why the value is not replicated. */
   Optional<String> describeExclusion() {
-    if (!isReaddressed() && (!unmanaged || value.equals(configured))) {
+    if (!identity.isReaddressed() && (!unmanaged || value.equals(configured))) {
       return Optional.empty();
     }
     return Optional.of(
         fullName()
-            + (reach == Reach.NONE && !isReaddressed()
+            + (reach == Reach.NONE && !identity.isReaddressed()
                 ? " (each balancer has its own)"
-                : isReaddressed()
+                : identity.isReaddressed()
                     ? " (address set at run time)"
                     : " (keeps the value that it had at its old address)"));
   }

@@ -5,13 +5,11 @@ import io.ssyncd.log.io.FieldReader;
 import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
-import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.source.readiness.Findings;
 import java.io.IOException;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -41,17 +39,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>An override ends on each balancer that deletes or replaces its server; see {@link
  * ServerInstance}. The others keep it, because their old server may be switched off, and because
- * HAProxy deletes only a server in maintenance. {@link #releaseReplacedServers} and {@link
+ * HAProxy deletes only a server in maintenance. {@link ServerReviewer} and {@link
  * ServerInstance#REPLACEMENT_GRACE} limit the harm if a script does not reach them soon.
  */
 final class ServerStates implements RuntimeState {
-  /** Suffices for about 200,000 servers. */
-  private static final int MAX_OUTPUT_BYTES = 16 << 20;
-
   private static final Pattern ADDRESS_KEY = Pattern.compile("[\\p{XDigit}.:]+:\\d+ \\w+");
 
   private final OverrideConfig config;
-  private final String self;
+  private final ServerReviewer reviewer;
   private final MapGlobs selection;
 
   private final ServerStateFileFilter stateFile;
@@ -88,9 +83,6 @@ final class ServerStates implements RuntimeState {
    */
   private final Map<SettingKey, String> removed = new HashMap<>();
 
-  /** Whether there was neither a state file nor a previous process, until the first review. */
-  private boolean historyLost;
-
   /** When to save {@link #lastReadMs} once more, to show that the last change has been stable. */
   private long saveDueMs = Long.MAX_VALUE;
 
@@ -98,14 +90,10 @@ final class ServerStates implements RuntimeState {
   private Map<String, ServerSetting> inherited = Map.of();
 
   private long lastReadMs;
-  private long nextReviewMs;
-
-  /** The keys whose overrides are not current, or null before the first review. */
-  private @Nullable Map<OpaqueKey, Relevance> relevances;
 
   ServerStates(OverrideConfig config, Succession succession) {
     this.config = config;
-    this.self = succession.member();
+    this.reviewer = new ServerReviewer(succession.member());
     this.selection = config.selection();
     if (succession.predecessor() instanceof ServerStates before) {
       stateFile =
@@ -127,8 +115,10 @@ final class ServerStates implements RuntimeState {
       Consumer<Change> to)
       throws IOException, InterruptedException {
     long nowMs = config.clock().millis();
-    String output = listServers(socket);
-    historyLost |= lastReadMs == 0 && settings.isEmpty() && inherited.isEmpty();
+    String output = ServerListing.read(socket);
+    if (lastReadMs == 0 && settings.isEmpty() && inherited.isEmpty()) {
+      reviewer.onHistoryLost();
+    }
     if (nowMs < lastReadMs) {
       // New changes would otherwise look older than their servers.
       (inherited.isEmpty() ? settings : inherited)
@@ -137,11 +127,11 @@ final class ServerStates implements RuntimeState {
       lastReadMs = nowMs;
       fingerprint = null;
     }
-    Long newFingerprint = ServerRow.fingerprint(output);
+    Long newFingerprint = ServerListing.fingerprint(output);
     // The ages in a process's last rows matter to its successor.
     boolean changed = !newFingerprint.equals(fingerprint) || process.stopping();
     if (changed) {
-      update(ServerRow.parseAll(output, selection), process, nowMs, to);
+      update(ServerListing.parseAll(output, selection), process, nowMs, to);
     }
     fingerprint = newFingerprint;
     lastReadMs = nowMs;
@@ -150,14 +140,6 @@ final class ServerStates implements RuntimeState {
     }
     saveDueMs = changed ? nowMs + 2 * ServerInstance.SAME_STEP_MS : Long.MAX_VALUE;
     return true;
-  }
-
-  private static String listServers(AdminSocket socket) throws IOException, InterruptedException {
-    String output = socket.dump("show servers state", MAX_OUTPUT_BYTES);
-    if (output == null) {
-      throw new IOException("the list of servers exceeds " + (MAX_OUTPUT_BYTES >> 20) + " MiB");
-    }
-    return output;
   }
 
   private void update(
@@ -281,92 +263,18 @@ final class ServerStates implements RuntimeState {
   @Override
   public boolean review(Overrides overrides, boolean changed) {
     long nowMs = config.clock().millis();
-    if (!changed && nowMs < nextReviewMs) {
+    if (!changed && !reviewer.isDue(nowMs)) {
       return false;
     }
     removed.keySet().removeIf(each -> overrides.find(each.backend(), each.key()) == null);
-    Set<Scope> newlyHeld = new HashSet<>();
-    for (ServerSetting setting : settings.values()) {
-      boolean wasHeld = relevances == null || setting.isHeld();
-      setting.review(
-          setting.key().isEmpty() ? null : overrides.find(setting.backend, setting.key()),
-          self,
-          historyLost,
-          nowMs);
-      if (!wasHeld && setting.isHeld()) {
-        newlyHeld.add(setting.backend);
-      }
-    }
-    if (relevances == null) {
-      settings.values().stream()
-          .collect(Collectors.groupingBy(each -> each.backend))
-          .values()
-          .forEach(ServerStates::keepLastServers);
-    }
-
-    settings.values().stream()
-        .filter(ServerSetting::isNormallyInService)
-        .collect(Collectors.groupingBy(each -> each.backend))
-        .forEach(
-            (scope, backend) -> releaseReplacedServers(backend, newlyHeld.contains(scope), nowMs));
-    Map<OpaqueKey, Relevance> found = new HashMap<>();
-    nextReviewMs = Long.MAX_VALUE;
-    for (ServerSetting setting : settings.values()) {
-      nextReviewMs = Math.min(nextReviewMs, setting.nextReviewMs());
-      if (setting.relevance() != Relevance.CURRENT) {
-        found.put(OverrideRecord.recordKey(setting.backend, setting.key()), setting.relevance());
-      }
-    }
-    historyLost = false;
-    relevances = found;
+    reviewer.review(settings.values(), overrides, nowMs);
     summary = null;
     return true;
   }
 
-  /**
-   * A process that started while the daemon was down has no overrides, so a command that ends one
-   * leaves no trace there. If the operator has gone on to disable the other servers, restoring it
-   * would empty the backend.
-   */
-  private static void keepLastServers(List<ServerSetting> backend) {
-    Collection<List<ServerSetting>> servers =
-        backend.stream().collect(Collectors.groupingBy(ServerSetting::fullName)).values();
-    if (backend.stream().anyMatch(each -> each.wasChangedBeforeFirstRead() && each.excludesServer())
-        && servers.stream()
-            .allMatch(server -> server.stream().anyMatch(ServerSetting::willExcludeServer))) {
-      servers.stream()
-          .filter(server -> server.stream().noneMatch(ServerSetting::excludesServer))
-          .flatMap(List::stream)
-          .forEach(ServerSetting::keepInService);
-    }
-  }
-
-  /**
-   * A script that replaces all servers on one balancer before it turns to the next would empty the
-   * backend on the others. So if a further hold leaves fewer than half of the servers, those that
-   * are replaced elsewhere return to service. They also return if only one server is left, because
-   * the script may disable that one first when it arrives.
-   */
-  private static void releaseReplacedServers(
-      List<ServerSetting> backend, boolean furtherHold, long nowMs) {
-    // The longer period allows for a script that came here before it went to the hold's balancer.
-    boolean visited =
-        backend.stream()
-            .anyMatch(
-                each -> each.mayHaveBeenAddedSince(nowMs - 2 * ServerInstance.NEXT_SERVER_MS));
-    long held = backend.stream().filter(ServerSetting::isHeld).count();
-    if ((furtherHold && 2 * held > backend.size())
-        || (backend.size() - held <= (visited ? 0 : 1)
-            && backend.stream().anyMatch(ServerSetting::isHeldAfterAddition))) {
-      backend.forEach(each -> each.releaseIfReplacedAtOrigin(held == backend.size(), visited));
-    }
-  }
-
   @Override
   public Relevance relevanceOf(OverrideRecord override) {
-    return Objects.requireNonNull(relevances)
-        .getOrDefault(
-            OverrideRecord.recordKey(override.scope(), override.key()), Relevance.CURRENT);
+    return reviewer.relevanceOf(override);
   }
 
   private Map<String, Occurrence> wantedFor(ServerSetting setting) {
@@ -456,7 +364,8 @@ final class ServerStates implements RuntimeState {
     List<String> commands = outdated.stream().map(ServerSetting::plannedCommand).toList();
     abandonedWrite =
         !abandonedWrite
-            && !Objects.equals(plannedFingerprint, ServerRow.fingerprint(listServers(socket)));
+            && !Objects.equals(
+                plannedFingerprint, ServerListing.fingerprint(ServerListing.read(socket)));
     if (abandonedWrite) {
       return;
     }

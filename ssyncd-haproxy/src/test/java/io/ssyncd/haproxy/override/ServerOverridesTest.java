@@ -42,7 +42,7 @@ class ServerOverridesTest extends OverrideFixture {
   }
 
   static String show(Balancer balancer, String server) throws IOException {
-    return ServerRow.parseAll(
+    return ServerListing.parseAll(
             balancer.haproxy.command("show servers state"), new MapGlobs(List.of("shop")))
         .stream()
         .filter(row -> row.name().equals(server))
