@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy;
 
+import io.ssyncd.haproxy.admin.TableCommands;
 import io.ssyncd.haproxy.link.HaproxyLink;
 import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.monitor.AdminClient;
@@ -160,25 +161,40 @@ public final class HaproxyEndpoints implements EndpointFactory {
     return true;
   }
 
-  /** A peer can only overwrite an entry with zeros, which stay unless the table has expire. */
+  /** Only the admin socket deletes. A peer can only overwrite an entry with zeros. */
   @Override
-  public boolean keepsKeyAfterDeletion(SessionRecord record) {
+  public boolean keepsKeyAfterDeletion(SessionKey key) {
+    return TableCommands.keyArgument((OpaqueKey) key) == null;
+  }
+
+  @Override
+  public boolean keepsAllKeysDuring(String warningCode) {
+    return warningCode.equals(HaproxyWarning.HAPROXY_ADMIN_SOCKET.code());
+  }
+
+  @Override
+  public boolean keepsZeroedEntry(SessionRecord record) {
     StickEntry entry = StickEntryCodec.decode(record, null);
     return entry != null && entry.layout().expireMs() == 0;
   }
 
   @Override
-  public List<SessionKey> keysOf(
-      Bytes client, Predicate<SessionKey> matches, TableView state, @Nullable Endpoint endpoint)
-      throws LogUnavailableException {
-    LocalTables local =
-        endpoint != null && endpoint.source() instanceof HaproxyLink link ? link.tables() : null;
-    if (local == null && config.sumsAnyTable()) {
+  public void requireAllTablesKnown(@Nullable Endpoint endpoint) throws LogUnavailableException {
+    if (tablesOf(endpoint) == null && config.sumsAnyTable()) {
       throw new LogUnavailableException(
           "Only a running HAProxy knows the summed tables. Nothing was removed. Retry, or use"
               + " another balancer.");
     }
-    return ClientKeys.inAllTables(client, state, local);
+  }
+
+  @Override
+  public List<SessionKey> keysOf(
+      Bytes client, Predicate<SessionKey> matches, TableView state, @Nullable Endpoint endpoint) {
+    return ClientKeys.inAllTables(client, state, tablesOf(endpoint));
+  }
+
+  private static @Nullable LocalTables tablesOf(@Nullable Endpoint endpoint) {
+    return endpoint != null && endpoint.source() instanceof HaproxyLink link ? link.tables() : null;
   }
 
   @Override

@@ -110,13 +110,41 @@ public interface EndpointFactory {
   }
 
   /**
-   * Returns whether {@link Endpoint#forget} leaves the record's key in the proxy for good.
+   * Returns whether {@link Endpoint#forget} can only set the key's data to zero, because the proxy
+   * cannot delete such a key.
    *
    * @hidden
    */
-  default boolean keepsKeyAfterDeletion(SessionRecord record) {
+  default boolean keepsKeyAfterDeletion(SessionKey key) {
     return false;
   }
+
+  /**
+   * Returns whether a balancer that reports this warning can delete no key at all, and only sets
+   * the data to zero.
+   *
+   * @hidden
+   */
+  default boolean keepsAllKeysDuring(String warningCode) {
+    return false;
+  }
+
+  /**
+   * Returns whether the record's entry, once it is set to zero, would stay in the proxy for good.
+   *
+   * @hidden
+   */
+  default boolean keepsZeroedEntry(SessionRecord record) {
+    return false;
+  }
+
+  /**
+   * Checks that {@link #keysOf} covers the tables that never have replicated records.
+   *
+   * @throws LogUnavailableException if this member does not know them at present
+   * @hidden
+   */
+  default void requireAllTablesKnown(@Nullable Endpoint endpoint) throws LogUnavailableException {}
 
   /**
    * Returns the keys under which this kind's tables would hold a client, whether or not they do. By
@@ -125,12 +153,10 @@ public interface EndpointFactory {
    * @param client an address or a key, as an operator has typed it
    * @param matches selects the client's keys in a table where they cannot be derived
    * @param endpoint the open endpoint, if it is a {@code ClusterAwareEndpoint}
-   * @throws LogUnavailableException if this member does not know all tables at present
    * @hidden
    */
   default List<SessionKey> keysOf(
-      Bytes client, Predicate<SessionKey> matches, TableView state, @Nullable Endpoint endpoint)
-      throws LogUnavailableException {
+      Bytes client, Predicate<SessionKey> matches, TableView state, @Nullable Endpoint endpoint) {
     return state.counts().keySet().stream()
         .filter(table -> table.kind() == kind() && !kind().hasOwnEncoding())
         .filter(table -> client.length() <= OpaqueKey.MAX_KEY_BYTES)

@@ -458,7 +458,20 @@ public final class SyncNode implements AutoCloseable {
    */
   public PurgeReport purge(Predicate<SessionRecord> recordFilter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    return started().commands().purges().purge(recordFilter, dryRun);
+    return purge(recordFilter, Set.of(), dryRun);
+  }
+
+  /**
+   * Like {@link #purge(Predicate, boolean)}, but also deletes keys whether or not the cluster has
+   * their records, because a balancer can have an entry that is not replicated. The report counts
+   * only the keys that were found.
+   *
+   * @hidden
+   */
+  public PurgeReport purge(
+      Predicate<SessionRecord> recordFilter, Set<SessionKey> keys, boolean dryRun)
+      throws LogUnavailableException, InterruptedException {
+    return started().commands().purges().purge(recordFilter, keys, dryRun);
   }
 
   /**

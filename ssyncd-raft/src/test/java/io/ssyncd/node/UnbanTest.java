@@ -14,6 +14,7 @@ import io.ssyncd.session.RecentKey;
 import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -126,6 +127,27 @@ class UnbanTest {
     assertThat(cluster.node("a").table().get(BANNED)).isNull();
     assertThat(cluster.node("c").rawTable().lastDiskErasure().purgeIndex())
         .isEqualTo(report.index());
+  }
+
+  @Test
+  void purgeErasesACandidateThatOnlyOneBalancerHasAndDoesNotCountIt() throws Exception {
+    time.runFor(TestCluster.SETTLE_TIME);
+    kernel("c").localRecords.put(OTHER, entry("c", OTHER));
+
+    assertThat(cluster.node("b").purge(each -> false, Set.of(OTHER), true).purged()).isEmpty();
+    assertThat(has("c", OTHER)).isTrue();
+    PurgeReport report = cluster.node("b").purge(each -> false, Set.of(OTHER), false);
+
+    assertThat(report.purged()).isEmpty();
+    assertThat(report.done()).isEqualTo(ALL);
+    assertThat(has("c", OTHER)).isFalse();
+    assertThat(ALL).allMatch(name -> has(name, BANNED));
+  }
+
+  @Test
+  void purgeCountsACandidateWithARecordOnce() throws Exception {
+    assertThat(cluster.node("b").purge(each -> true, Set.of(BANNED, OTHER), false).purged())
+        .isEqualTo(Map.of(BANNED.scope(), 1));
   }
 
   @Test

@@ -7,6 +7,7 @@ import java.util.List;
  * The response to {@code purge}.
  *
  * @param stays the kernel tables and maps from which the records could not be removed
+ * @param zeroed the stick tables in which an entry can remain with zeros
  * @param secretsSkipped see {@link RecordResponses}
  */
 public record PurgeResponse(
@@ -16,6 +17,7 @@ public record PurgeResponse(
     long index,
     ErasureProgress members,
     @OmitIfDefault List<String> stays,
+    @OmitIfDefault List<ZeroedTable> zeroed,
     @OmitIfDefault boolean secretsSkipped) {
 
   /**

@@ -11,6 +11,7 @@ import java.util.List;
  * @param done the balancers that have deleted the client
  * @param open the reachable balancers that have not
  * @param away the unreachable balancers, which delete it when they return
+ * @param zeroed the stick tables in which the client's entry can remain with zeros
  * @param secretsSkipped see {@link RecordResponses}
  */
 public record UnbanResponse(
@@ -21,4 +22,5 @@ public record UnbanResponse(
     List<String> done,
     List<String> open,
     List<String> away,
+    @OmitIfDefault List<ZeroedTable> zeroed,
     @OmitIfDefault boolean secretsSkipped) {}

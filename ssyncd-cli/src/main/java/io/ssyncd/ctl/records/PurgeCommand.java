@@ -5,6 +5,7 @@ import io.ssyncd.cli.TerminalEscaper;
 import io.ssyncd.cli.response.FarmOrTableRecordCount;
 import io.ssyncd.cli.response.PurgeResponse;
 import io.ssyncd.cli.response.PurgeResponse.ErasureProgress;
+import io.ssyncd.cli.response.ZeroedTable;
 import io.ssyncd.ctl.args.DurationArgument;
 import io.ssyncd.ctl.args.RecordFilterOptions;
 import io.ssyncd.ctl.client.BaseCommand;
@@ -150,7 +151,30 @@ public final class PurgeCommand extends BaseCommand {
         out,
         result.stays(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
+    appendZeroedTables(out, result.zeroed());
     return out.toString();
+  }
+
+  static void appendZeroedTables(StringBuilder out, List<ZeroedTable> zeroed) {
+    if (zeroed.isEmpty()) {
+      return;
+    }
+    appendListIfNotEmpty(
+        out,
+        Lists.map(Lists.filter(zeroed, ZeroedTable::undeletableKey), ZeroedTable::table),
+        "HAProxy CANNOT DELETE a binary key, an empty key or a key with a line break from: ");
+    List<String> balancers =
+        zeroed.stream().flatMap(each -> each.withoutAdminSocket().stream()).distinct().toList();
+    if (!balancers.isEmpty()) {
+      appendListIfNotEmpty(
+          out,
+          Lists.map(zeroed, ZeroedTable::table),
+          "The admin socket is not usable on %s, so HAProxy CANNOT DELETE there from: "
+              .formatted(TerminalEscaper.escape(String.join(", ", balancers))));
+    }
+    out.append(
+        "ssyncd sets such an entry to zero instead. It selects no server, but in_table can match it"
+            + " until it expires, or forever if the table has no expire.\n");
   }
 
   static String formatRecordCounts(List<FarmOrTableRecordCount> scopes, String noun) {

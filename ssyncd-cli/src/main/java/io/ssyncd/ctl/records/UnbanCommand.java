@@ -31,9 +31,10 @@ import picocli.CommandLine.Parameters;
       "  ssyncdctl unban 192.0.2.7                 remove an address everywhere",
       "  ssyncdctl unban alice --scope logins      remove a key from one table",
       "",
-      "Exit codes: 0 no balancer has the client; 1 no table can hold that key; 65 no",
-      "such stick table, its replication is stopped, or this is a witness; 75 there is",
-      "no quorum, or some balancers have not finished; 77 only root and the group in",
+      "Exit codes: 0 every balancer has deleted the client, or has set its entry to",
+      "zero where the output says so; 1 no table can hold that key; 65 no such stick",
+      "table, its replication is stopped, or this is a witness; 75 there is no quorum,",
+      "or some balancers have not finished; 77 only root and the group in",
       "control.secrets may remove secret keys."
     })
 public final class UnbanCommand extends BaseCommand {
@@ -68,6 +69,7 @@ public final class UnbanCommand extends BaseCommand {
         out, result.open(), "NOT YET removed on these balancers (see ssyncdctl status there): ");
     PurgeCommand.appendListIfNotEmpty(
         out, result.away(), "NOT YET removed on these unreachable balancers, until they return: ");
+    PurgeCommand.appendZeroedTables(out, result.zeroed());
     return out.toString();
   }
 }

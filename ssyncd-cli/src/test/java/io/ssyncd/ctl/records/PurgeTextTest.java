@@ -41,6 +41,29 @@ class PurgeTextTest {
   }
 
   @Test
+  void namesTheTablesThatKeepAnEntryWithTheCausesAndTheEffect() throws IOException {
+    String json =
+        """
+        {"result":"done","zeroed":[
+          {"table":"haproxy bans","undeletableKey":false,"withoutAdminSocket":["lb2"]},
+          {"table":"haproxy tls","undeletableKey":true,"withoutAdminSocket":["lb2"]}]}
+        """;
+
+    assertThat(
+            PurgeCommand.formatResult(ResponseJson.read(JsonText.parse(json), PurgeResponse.class)))
+        .isEqualTo(
+            """
+            purged 0 records
+            HAProxy CANNOT DELETE a binary key, an empty key or a key with a line break from: \
+            haproxy tls
+            The admin socket is not usable on lb2, so HAProxy CANNOT DELETE there from: \
+            haproxy bans, haproxy tls
+            ssyncd sets such an entry to zero instead. It selects no server, but in_table can \
+            match it until it expires, or forever if the table has no expire.
+            """);
+  }
+
+  @Test
   void warnsThatIncompletelyPurgedRecordsWillReplicateAgain() throws IOException {
     assertThat(
             PurgeCommand.formatResult(

@@ -13,8 +13,10 @@ import io.ssyncd.node.base.Proposer;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.internal.PurgeReport;
+import io.ssyncd.node.internal.PurgeReport.Zeroed;
 import io.ssyncd.node.members.ClusterMemberView;
 import io.ssyncd.node.members.ClusterMemberView.MemberInfo;
+import io.ssyncd.node.members.FaultReport.Fault;
 import io.ssyncd.node.members.MemberStatusMessage;
 import io.ssyncd.node.members.RollingUpgradeGate;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -29,9 +31,9 @@ import io.ssyncd.table.state.ClearOrPurgeWatermark.ClearOrPurgeTarget;
 import io.ssyncd.table.state.SessionTable;
 import io.ssyncd.table.state.TableCopy;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -89,21 +91,28 @@ public final class PurgeCoordinator {
     this.proposer = cluster.proposer();
   }
 
-  public PurgeReport purge(Predicate<SessionRecord> filter, boolean dryRun)
+  /**
+   * @param candidates keys that are deleted even if no record is found, and are then not counted
+   */
+  public PurgeReport purge(
+      Predicate<SessionRecord> filter, Set<SessionKey> candidates, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
     requireNoRestore();
-    SortedMap<Scope, List<Mutation>> found = createDeletesForMatchingRecords(filter);
+    Set<SessionKey> keys =
+        findKeys(record -> candidates.contains(record.key()) || filter.test(record));
     SortedMap<Scope, Integer> counts = new TreeMap<>();
-    found.forEach((scope, deletes) -> counts.put(scope, deletes.size()));
+    keys.forEach(key -> counts.merge(key.scope(), 1, Integer::sum));
+    keys.addAll(candidates);
+    List<Zeroed> zeroed = findZeroedTables(keys);
     if (dryRun) {
-      return new PurgeReport(counts, 0, List.of(), List.of(), List.of());
+      return new PurgeReport(counts, zeroed, 0, List.of(), List.of(), List.of());
     }
     commitTimesWhereNeeded(
-        found.keySet(), scope -> keepsAnyKey(found.getOrDefault(scope, List.of())));
-    long end =
-        commitDeletes(found.values().stream().flatMap(List::stream).toList(), /* last= */ true);
+        counts.keySet(),
+        scope -> Lists.any(zeroed, each -> each.table().equals(scope)) && keepsAnyKey(scope, keys));
+    long end = commitDeletes(Lists.map(keys, Mutation.Delete::new), /* last= */ true);
     log.info("The purge is committed. Records removed: {}. Last log entry: {}.", counts, end);
-    return await(counts, end, /* onDisk= */ true);
+    return await(counts, zeroed, end, /* onDisk= */ true);
   }
 
   public PurgeReport unban(Collection<SessionKey> keys)
@@ -129,7 +138,7 @@ public final class PurgeCoordinator {
     commitTimesWhereNeeded(counts.keySet(), scope -> false);
     long end = commitDeletes(Lists.map(keys, Mutation.Delete::new), /* last= */ false);
     log.info("An operator has unbanned a client. Records removed: {}. Log entry: {}.", counts, end);
-    return await(counts, end, /* onDisk= */ false);
+    return await(counts, findZeroedTables(keys), end, /* onDisk= */ false);
   }
 
   private void requireNoRestore() throws LogUnavailableException {
@@ -141,27 +150,21 @@ public final class PurgeCoordinator {
     }
   }
 
-  private SortedMap<Scope, List<Mutation>> createDeletesForMatchingRecords(
-      Predicate<SessionRecord> filter) throws LogUnavailableException, InterruptedException {
+  private Set<SessionKey> findKeys(Predicate<SessionRecord> filter)
+      throws LogUnavailableException, InterruptedException {
     proposer.awaitReadBarrier();
-    SortedMap<Scope, List<Mutation>> found = new TreeMap<>();
+    Set<SessionKey> found = new LinkedHashSet<>();
     time.awaitKnown(runtime);
     long toWallMs = -time.aheadOfWallMs();
     TableCopy copy = table.copy();
     for (Map.Entry<Scope, List<SessionRecord>> scope : copy.records().entrySet()) {
-      List<Mutation> deletes = new ArrayList<>();
       for (SessionRecord record : scope.getValue()) {
         if (filter.test(record.later(toWallMs))) {
-          deletes.add(new Mutation.Delete(record.key()));
+          found.add(record.key());
         }
       }
       if (table.evictedUpToMs(scope.getKey()).isPresent()) {
-        evictedEntries
-            .find(scope.getKey(), filter)
-            .forEach(key -> deletes.add(new Mutation.Delete(key)));
-      }
-      if (!deletes.isEmpty()) {
-        found.put(scope.getKey(), deletes);
+        found.addAll(evictedEntries.find(scope.getKey(), filter));
       }
     }
     // Summed counters are not in the replicated state. Each member resets its own when it applies
@@ -173,9 +176,7 @@ public final class PurgeCoordinator {
     counters.forEach(
         (key, counter) -> {
           if (filter.test(counter) && table.get(key) == null) {
-            found
-                .computeIfAbsent(key.scope(), scope -> new ArrayList<>())
-                .add(new Mutation.Delete(key));
+            found.add(key);
           }
         });
     return found;
@@ -205,14 +206,37 @@ public final class PurgeCoordinator {
     }
   }
 
-  private boolean keepsAnyKey(List<Mutation> deletes) {
-    for (Mutation each : deletes) {
-      SessionRecord record = table.get(((Mutation.Delete) each).key());
-      if (record != null && feeds.keepsKeyAfterDeletion(record)) {
-        return true;
-      }
+  private boolean keepsAnyKey(Scope scope, Set<SessionKey> keys) {
+    return keys.stream()
+        .filter(key -> key.scope().equals(scope))
+        .map(table::get)
+        .anyMatch(record -> record != null && feeds.keepsZeroedEntry(record));
+  }
+
+  private List<Zeroed> findZeroedTables(Collection<SessionKey> keys) {
+    SortedMap<Scope, Boolean> hasUndeletableKey = new TreeMap<>();
+    for (SessionKey key : keys) {
+      hasUndeletableKey.merge(key.scope(), feeds.keepsKeyAfterDeletion(key), Boolean::logicalOr);
     }
-    return false;
+    return hasUndeletableKey.entrySet().stream()
+        .map(
+            each ->
+                new Zeroed(each.getKey(), each.getValue(), balancersThatKeepKeys(each.getKey())))
+        .filter(each -> each.undeletableKey() || !each.withoutAdminSocket().isEmpty())
+        .toList();
+  }
+
+  private List<String> balancersThatKeepKeys(Scope scope) {
+    Predicate<Fault> preventsDeletion =
+        fault -> feeds.keepsAllKeysDuring(scope.kind(), fault.code());
+    return members.listMembers().stream()
+        .filter(
+            member -> {
+              MemberStatusMessage status = member.statusMessage();
+              return status != null && Lists.any(status.faults().listed(), preventsDeletion);
+            })
+        .map(MemberInfo::name)
+        .toList();
   }
 
   private boolean hasTombstones() {
@@ -265,7 +289,8 @@ public final class PurgeCoordinator {
   }
 
   /** Waits until the reachable members have done all that they can do. */
-  private PurgeReport await(SortedMap<Scope, Integer> counts, long index, boolean onDisk)
+  private PurgeReport await(
+      SortedMap<Scope, Integer> counts, List<Zeroed> zeroed, long index, boolean onDisk)
       throws InterruptedException {
     long until = runtime.nanoTime() + COMPLETION_TIMEOUT.toNanos();
     while (true) {
@@ -286,6 +311,7 @@ public final class PurgeCoordinator {
         Predicate<Progress> done = each -> onDisk ? each.erased && each.upgraded : each.confirmed;
         return new PurgeReport(
             counts,
+            zeroed,
             index,
             namesOf(all, done),
             namesOf(all, done.negate().and(Progress::reachable)),

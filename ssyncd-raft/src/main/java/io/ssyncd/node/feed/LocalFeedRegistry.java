@@ -219,9 +219,21 @@ public final class LocalFeedRegistry implements HostRecords {
   }
 
   /** See {@link EndpointFactory#keepsKeyAfterDeletion}. Thread-safe. */
-  public boolean keepsKeyAfterDeletion(SessionRecord record) {
+  public boolean keepsKeyAfterDeletion(SessionKey key) {
+    EndpointFactory factory = factories.get(key.kind());
+    return factory != null && factory.keepsKeyAfterDeletion(key);
+  }
+
+  /** See {@link EndpointFactory#keepsAllKeysDuring}. Thread-safe. */
+  public boolean keepsAllKeysDuring(Kind kind, String warningCode) {
+    EndpointFactory factory = factories.get(kind);
+    return factory != null && factory.keepsAllKeysDuring(warningCode);
+  }
+
+  /** See {@link EndpointFactory#keepsZeroedEntry}. Thread-safe. */
+  public boolean keepsZeroedEntry(SessionRecord record) {
     EndpointFactory factory = factories.get(record.key().kind());
-    return factory != null && factory.keepsKeyAfterDeletion(record);
+    return factory != null && factory.keepsZeroedEntry(record);
   }
 
   /** Returns whether a configured feed cannot execute purges, as during a reload. Thread-safe. */

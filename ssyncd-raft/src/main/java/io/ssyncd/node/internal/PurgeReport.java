@@ -10,6 +10,7 @@ import java.util.SortedMap;
  *
  * @param purged the number of deleted records per farm, table or map; in a dry run, the number of
  *     matching records
+ * @param zeroed the stick tables in which an entry can remain
  * @param index the index of the purge's last log entry; 0 in a dry run
  * @param done the members, including this one, whose files no longer contain the purged records
  * @param open the reachable members that had not finished when the report was created
@@ -17,15 +18,26 @@ import java.util.SortedMap;
  */
 public record PurgeReport(
     SortedMap<Scope, Integer> purged,
+    List<Zeroed> zeroed,
     long index,
     List<String> done,
     List<String> open,
     List<String> away) {
   public PurgeReport {
+    zeroed = List.copyOf(zeroed);
     done = List.copyOf(done);
     open = List.copyOf(open);
     away = List.copyOf(away);
   }
+
+  /**
+   * A stick table in which HAProxy cannot delete an entry, so that ssyncd only sets its data to
+   * zero. At least one of the two causes applies.
+   *
+   * @param undeletableKey whether HAProxy has no command for one of the keys
+   * @param withoutAdminSocket the balancers that last reported their admin socket as unusable
+   */
+  public record Zeroed(Scope table, boolean undeletableKey, List<String> withoutAdminSocket) {}
 
   /** Returns whether every member has removed the purged records from its files. */
   public boolean complete() {

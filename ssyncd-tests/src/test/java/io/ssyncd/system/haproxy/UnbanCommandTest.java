@@ -13,9 +13,11 @@ import io.ssyncd.testkit.HaproxyCluster;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -132,6 +134,80 @@ class UnbanCommandTest {
                         .doesNotContain("used:0", "used:1"));
       }
     }
+  }
+
+  @Test
+  void purgeRemovesAnEntryThatOnlyABalancerWithoutItsDaemonHas() throws Exception {
+    assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
+    try (HaproxyCluster cluster = new HaproxyCluster(ClusterSpec.inDirectory(dir), SECTIONS)) {
+      TestClusterMember leader = cluster.start();
+      TestClusterMember standby = cluster.daemons().followers().get(0);
+      ban(cluster.haproxy(leader), "text", "a-name-beyond-the-length");
+      awaitBans(cluster, 1);
+      standby.kill();
+      HaproxyProcess alone = cluster.haproxy(standby);
+      ban(alone, "v4", "192.0.2.7");
+      ban(alone, "v4", "192.0.2.8");
+      ban(alone, "number", "4711");
+
+      assertThat(leader.runCtl("purge", "--address", "192.0.2.7").stdout())
+          .startsWith("purged 0 records\n");
+      assertThat(leader.runCtl("purge", "--key", "4711").stdout()).startsWith("purged 0 records\n");
+      assertThat(leader.runCtl("purge", "--key", "a-name-beyond-the-length").stdout())
+          .startsWith("purged 1 record: haproxy text 1\n");
+      assertThat(leader.runCtl("purge", "--address", "192.0.2.8", "--older-than", "1h").stdout())
+          .startsWith("purged 0 records\n");
+      assertThat(leader.runCtl("purge", "--address", "192.0.2.8", "--scope", "v6").stdout())
+          .startsWith("purged 0 records\n");
+      standby.start();
+
+      awaitBans(cluster, 1);
+      assertThat(alone.command("show table v4 key 192.0.2.8")).contains("gpt0=1");
+    }
+  }
+
+  @Test
+  void commandsNameTheTablesInWhichHaproxyCannotDelete() throws Exception {
+    assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
+    String sections =
+        SECTIONS + "backend tls\n  stick-table type binary len 2 size 1k expire 10m peers ssyncd\n";
+    try (HaproxyCluster cluster = new HaproxyCluster(ClusterSpec.inDirectory(dir), sections)) {
+      TestClusterMember leader = cluster.start();
+      TestClusterMember standby = cluster.daemons().followers().get(0);
+
+      assertThat(zeroed(leader, "unban", "a;b <<")).isEmpty();
+      assertThat(zeroed(leader, "purge", "--address", "192.0.2.7")).isEmpty();
+      assertThat(zeroed(leader, "purge", "--key", "cafe"))
+          .isEqualTo("[{'table':'haproxy tls','undeletableKey':true,'withoutAdminSocket':[]}]");
+      assertThat(leader.runCtl("unban", "a\\x0ab").assertSuccess().stdout())
+          .contains("with a line break from: haproxy text\n", "in_table can match it");
+
+      HaproxyProcess restricted = cluster.haproxy(standby);
+      Path config = restricted.configFile();
+      Files.writeString(config, Files.readString(config).replace("level admin", "level user"));
+      restricted.reload();
+
+      String expected =
+          "[{'table':'haproxy v4','undeletableKey':false,'withoutAdminSocket':['%s']}]"
+              .formatted(standby.name());
+      for (TestClusterMember member : List.of(leader, standby)) {
+        await()
+            .atMost(Duration.ofSeconds(30))
+            .until(
+                () -> zeroed(member, "purge", "--key", "192.0.2.7", "--scope", "v4", "--dry-run"),
+                expected::equals);
+        assertThat(zeroed(member, "unban", "192.0.2.7", "--scope", "v4")).isEqualTo(expected);
+      }
+    }
+  }
+
+  /** Runs a command, and returns its field {@code zeroed} with single quotes. */
+  private static String zeroed(TestClusterMember member, String... command) throws IOException {
+    String[] args =
+        Stream.concat(Stream.of("-o", "json"), Stream.of(command)).toArray(String[]::new);
+    JsonNode report = new ObjectMapper().readTree(member.runCtl(args).assertSuccess().stdout());
+    JsonSchema.of(command[0]).assertValid(report);
+    return report.path("zeroed").toString().replace('"', '\'');
   }
 
   private static void awaitBans(HaproxyCluster cluster, int count) {

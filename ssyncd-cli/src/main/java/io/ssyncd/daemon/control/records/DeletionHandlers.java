@@ -5,6 +5,7 @@ import io.ssyncd.cli.response.FarmOrTableRecordCount;
 import io.ssyncd.cli.response.PurgeResponse;
 import io.ssyncd.cli.response.RecordResponses.ClearResponse;
 import io.ssyncd.cli.response.UnbanResponse;
+import io.ssyncd.cli.response.ZeroedTable;
 import io.ssyncd.daemon.control.api.ClusterResponseWaiter;
 import io.ssyncd.daemon.control.api.ConfiguredRecordKinds;
 import io.ssyncd.daemon.control.api.ControlHandler;
@@ -14,6 +15,7 @@ import io.ssyncd.daemon.control.api.NotPermittedException;
 import io.ssyncd.daemon.control.api.SecretRedactor;
 import io.ssyncd.daemon.control.api.UntrustedText;
 import io.ssyncd.log.LogUnavailableException;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
@@ -85,8 +87,9 @@ public final class DeletionHandlers {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     boolean dryRun = request.path("dryRun").asBoolean();
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
-    PurgeReport report =
-        node.purge(parseRecordFilter(request, System.currentTimeMillis(), redactor), dryRun);
+    Predicate<SessionRecord> filter =
+        parseRecordFilter(request, System.currentTimeMillis(), redactor);
+    PurgeReport report = node.purge(filter, findPurgeCandidates(request, redactor), dryRun);
     String key = request.path("key").asText();
     if (report.purged().isEmpty() && SearchTerm.looksLikeRedactedSessionKey(key)) {
       reply.sendError(
@@ -126,6 +129,7 @@ public final class DeletionHandlers {
             report.index(),
             new PurgeResponse.ErasureProgress(report.done(), report.open(), report.away()),
             undeletableScopes.stream().map(Scope::toString).toList(),
+            ZeroedTable.listOf(report),
             redactor.wereSecretKeysExcludedFromSearch()));
   }
 
@@ -205,7 +209,7 @@ public final class DeletionHandlers {
     }
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     String client = request.path("client").asText();
-    Set<SessionKey> keys = findKeys(request, client, redactor);
+    Set<SessionKey> keys = findKeysToUnban(request, client, redactor);
     boolean skipped = redactor.wereSecretKeysExcludedFromSearch();
     if (keys.isEmpty()) {
       reply.sendError(
@@ -236,36 +240,83 @@ public final class DeletionHandlers {
             report.done(),
             report.open(),
             report.away(),
+            ZeroedTable.listOf(report),
             skipped));
   }
 
-  private Set<SessionKey> findKeys(ObjectNode request, String client, SecretRedactor redactor)
-      throws LogUnavailableException {
+  private Set<SessionKey> findKeysToUnban(
+      ObjectNode request, String client, SecretRedactor redactor) throws LogUnavailableException {
     SearchTerm term = SearchTerm.parse(client, redactor);
+    Set<SessionKey> keys = new LinkedHashSet<>();
+    for (EndpointFactory factory : selectKinds(request, redactor)) {
+      if (SearchTerm.looksLikeRedactedSessionKey(client)) {
+        keys.addAll(Lists.filter(search(factory.kind(), term), key -> isInScope(request, key)));
+      } else {
+        factory.requireAllTablesKnown(node.endpointOf(factory.kind()).orElse(null));
+        deriveKeys(request, factory, term, term::matchesRecord).stream()
+            .filter(key -> redactor.isMatchVisibleToClient(key, true))
+            .forEach(keys::add);
+      }
+    }
+    return keys;
+  }
+
+  /**
+   * Returns the keys under which a balancer could have the client although the cluster has no
+   * record. The age of such an entry is unknown, so a purge by age has none.
+   */
+  private Set<SessionKey> findPurgeCandidates(ObjectNode request, SecretRedactor redactor) {
+    boolean byKey = request.hasNonNull("key");
+    String client = request.path(byKey ? "key" : "address").asText();
+    String address = request.path("address").asText();
+    if (request.hasNonNull("olderThanSeconds")
+        || SearchTerm.looksLikeRedactedSessionKey(client)
+        || (!byKey && !SearchTerm.isIpOrMacAddress(address))) {
+      return Set.of();
+    }
+    SearchTerm term = SearchTerm.parse(client, redactor);
+    Predicate<SessionKey> hasAddress =
+        byKey && request.hasNonNull("address")
+            ? SearchTerm.parse(address, redactor)::matchesRecord
+            : key -> true;
+    Set<SessionKey> keys = new LinkedHashSet<>();
+    for (EndpointFactory factory : selectKinds(request, redactor)) {
+      deriveKeys(request, factory, term, byKey ? term::matchesKeyOrAlias : term::matchesRecord)
+          .stream()
+          .filter(key -> !byKey || term.canMatchByKey(key))
+          .filter(hasAddress)
+          .filter(key -> redactor.isMatchVisibleToClient(key, true))
+          .forEach(keys::add);
+    }
+    return keys;
+  }
+
+  /** Returns the requested kinds whose tables can delete a client. */
+  private List<EndpointFactory> selectKinds(ObjectNode request, SecretRedactor redactor) {
     Kind only =
         request.hasNonNull("kind")
             ? redactor.nonRedactingConverter().kinds().parseKind(request)
             : null;
-    boolean alias = SearchTerm.looksLikeRedactedSessionKey(client);
-    Set<SessionKey> keys = new LinkedHashSet<>();
-    for (EndpointFactory factory : node.kinds()) {
-      Kind kind = factory.kind();
-      if (factory.forgets() && !kind.isOverride() && (only == null || kind == only)) {
-        keys.addAll(
-            alias
-                ? search(kind, term)
-                : factory.keysOf(
-                    term.bytes(),
-                    term::matchesRecord,
-                    node.table(),
-                    node.endpointOf(kind).orElse(null)));
-      }
-    }
-    if (request.hasNonNull("scope")) {
-      keys.removeIf(key -> !key.scopeName().equals(request.path("scope").asText()));
-    }
-    keys.removeIf(key -> !alias && !redactor.isMatchVisibleToClient(key, true));
-    return keys;
+    return Lists.filter(
+        node.kinds(),
+        each ->
+            each.forgets() && !each.kind().isOverride() && (only == null || each.kind() == only));
+  }
+
+  /** See {@link EndpointFactory#keysOf}. Covers only the requested table, if there is one. */
+  private List<SessionKey> deriveKeys(
+      ObjectNode request,
+      EndpointFactory factory,
+      SearchTerm client,
+      Predicate<SessionKey> matches) {
+    return Lists.filter(
+        factory.keysOf(
+            client.bytes(), matches, node.table(), node.endpointOf(factory.kind()).orElse(null)),
+        key -> isInScope(request, key));
+  }
+
+  private static boolean isInScope(ObjectNode request, SessionKey key) {
+    return !request.hasNonNull("scope") || key.scopeName().equals(request.path("scope").asText());
   }
 
   /** An alias is a hash of its key, so it cannot be looked up. */

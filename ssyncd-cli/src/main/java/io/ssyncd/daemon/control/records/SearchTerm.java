@@ -104,6 +104,11 @@ final class SearchTerm {
     return matchesKey(key, redactor.nonRedactingConverter().recordIdentifierFields(key));
   }
 
+  /** Returns false for a record that has only an address, such as an xt_recent entry. */
+  boolean canMatchByKey(SessionKey key) {
+    return redactor.nonRedactingConverter().recordIdentifierFields(key).text("key") != null;
+  }
+
   private boolean matchesKey(SessionKey key, Fields identityFields) {
     String text = identityFields.text("key");
     if (text == null) {
