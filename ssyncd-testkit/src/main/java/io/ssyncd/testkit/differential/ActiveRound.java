@@ -7,7 +7,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
-import java.util.stream.IntStream;
 
 /**
  * A round in which clients use all balancers of both setups. Every change has reached all balancers
@@ -24,8 +23,6 @@ final class ActiveRound extends Round {
 
   /** A purge takes seconds, because it also erases the client from the Raft log. */
   private static final int PURGED_CLIENTS = 1;
-
-  private boolean hostHasFailed;
 
   ActiveRound(Testbed testbed, Scenario scenario, int number) {
     super(testbed, scenario, number);
@@ -55,22 +52,18 @@ final class ActiveRound extends Round {
       clients.requireOneWinner(connected(), contest);
     } else if (step instanceof Step.ShortOutage outage) {
       failAfterLogins(outage.machine(), new Random(outage.seed()));
-    } else if (step instanceof Step.Crash crash) {
-      hostHasFailed = crash.wholeHost();
-      super.execute(step);
     } else {
       super.execute(step);
     }
-    if (step instanceof Step.Boot && hostHasFailed && site.hasSummedLimit()) {
-      // A host that reboots loses its share of the counters, as the guide says.
-      clients.forgetCounts();
+    // The next step must be able to meet a ban or an unban that is not committed yet.
+    if (!(step instanceof Step.ChangeBans)) {
+      awaitPropagation();
     }
-    awaitPropagation();
   }
 
   /** Returns the balancers that take part in the replication. */
   private List<Integer> connected() {
-    return IntStream.range(0, Testbed.BALANCERS).filter(members::isRunning).boxed().toList();
+    return members.running();
   }
 
   private boolean allHaveBlog() {
@@ -147,11 +140,16 @@ final class ActiveRound extends Round {
     Polling.until("the end of " + documented, () -> System.nanoTime() - endNanos >= 0);
   }
 
-  /** Sends two markers from each balancer, for the reason given at {@link #awaitPlainPeers}. */
+  /**
+   * Sends three markers from each balancer. The first can overtake earlier changes, as {@link
+   * #awaitPlainPeers} explains. The second is committed after them, and the third reaches HAProxy
+   * after that commit. A marker's arrival alone proves nothing about a changed server, because a
+   * new entry does not wait for the log.
+   */
   private void awaitPropagation() throws IOException {
     List<Integer> connected = connected();
     String summed = files.name(ConfigFiles.SUMMED_MARKER_TABLE);
-    for (int pass = 0; pass < 2; pass++) {
+    for (int pass = 0; pass < 3; pass++) {
       List<String> keys = new ArrayList<>();
       for (int source : connected) {
         String key = nextMarker();
@@ -165,6 +163,11 @@ final class ActiveRound extends Round {
         balancer.run("set table %s key %s data.gpc0 1".formatted(summed, key));
       }
       for (int target : connected) {
+        if (pass == 1) {
+          Polling.until(
+              "the commit of the markers " + keys,
+              () -> members.hasCommitted(target, markerTable, keys));
+        }
         for (int i = 0; i < keys.size(); i++) {
           if (connected.get(i) != target) {
             awaitMarker(testbed.plain.get(target), markerTable, keys.get(i));

@@ -227,6 +227,23 @@ final class Clients {
     }
   }
 
+  /** Logs in clients that no balancer knows yet, and returns them. */
+  List<Integer> logInNew(int balancer, Random random) throws IOException {
+    List<Integer> clients = new ArrayList<>();
+    while (clients.size() < CONTESTED_CLIENTS) {
+      clients.add(nextContestedClient++);
+    }
+    logIn(balancer, clients, random);
+    return clients;
+  }
+
+  /** Sends the given sticky clients to one balancer. */
+  void sendReturning(int balancer, List<Integer> clients) {
+    List<Probe> probes = returningClients(balancer, /* hasBlog= */ false);
+    probes.removeIf(probe -> !clients.contains(probe.plain().client()));
+    forgetMoved(compare(probes));
+  }
+
   private boolean mayMoveTo(int client, int machine) {
     Long left = leftNanos.getOrDefault(client, Map.of()).get(machine);
     return !active
@@ -462,11 +479,6 @@ final class Clients {
     }
   }
 
-  /** Exempts all limited clients from further comparisons. */
-  void forgetCounts() {
-    counts.clear();
-  }
-
   private void setCount(int balancer, int client, int count) throws IOException {
     StringBuilder command = new StringBuilder(" key " + limitKey(client));
     limit().fields().forEach(field -> command.append(" data." + field + " " + count));
@@ -570,7 +582,8 @@ final class Clients {
 
   private Response send(Probe probe, boolean isPlain) {
     Balancer balancer = (isPlain ? testbed.plain : testbed.ssyncd).get(probe.balancer());
-    return testbed.sender.send(balancer.address(), isPlain ? probe.plain() : probe.ssyncd());
+    return testbed.sender.send(
+        balancer.address(), ConfigFiles.CLIENT_PORT, isPlain ? probe.plain() : probe.ssyncd());
   }
 
   private Response[] sendAll(int count, IntFunction<Response> request) {

@@ -105,6 +105,9 @@ final class ConfigFiles {
                 ? Sites.summed(MARKER_TABLE, "type integer size 10k expire 1h store gpc0")
                 : "")
             + (deployment.hasBlog() ? BLOG_BACKEND : "")
+            + Bans.SECTIONS.replace(
+                "$GATE",
+                "bind %s:%d accept-proxy\n%s".formatted(address, Bans.PORT, setup.httpHold()))
             + "backend marker@\n"
             + "    stick-table type integer size 10k expire 1h store gpt0 peers ssyncd\n";
     sections =

@@ -19,13 +19,17 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /**
- * Three daemons with the guide's settings. The drill takes keepalived's place: it gives the VIP to
- * the leader once the leader's track file allows that.
+ * The balancers' daemons with the guide's settings, and a witness. With this fourth voter, two
+ * balancers can reach each other without having a quorum. The drill takes keepalived's place: it
+ * gives the VIP to the leader once the leader's track file allows that.
  */
 final class Members implements AutoCloseable {
   private static final int TEMPORARY_FAILURE = 75;
+  private static final String WITNESS = "witness";
   private static final String TLS_SECTION =
       """
       cluster.tls { enabled = %1$s, certificate = "%2$s.crt", key = "%2$s.key", ca = "%3$s" }\
@@ -44,6 +48,9 @@ final class Members implements AutoCloseable {
   Members(Path directory, List<String> haproxySections, boolean active, boolean busyHost) {
     Path tls = createCertificates(directory);
     ClusterSpec spec = ClusterSpec.inDirectory(directory).useProductionElectionTimeout();
+    spec.setMemberNames("lb1", "lb2", "lb3", WITNESS).markAsWitness(WITNESS);
+    spec.addMemberConfigLine(
+        WITNESS, TLS_SECTION.formatted(!busyHost, tls.resolve(WITNESS), tls.resolve("ca.crt")));
     if (!active) {
       spec.addConfigLine("promotion.gate = strict");
     }
@@ -66,6 +73,7 @@ final class Members implements AutoCloseable {
     command.add(UnpackedDistribution.currentBuild().ssyncdPath().toString());
     command.addAll(List.of("tls", "init", "--cluster", "test", "--dir", tls.toString()));
     command.addAll(List.of("--member", "lb1", "--member", "lb2", "--member", "lb3"));
+    command.addAll(List.of("--member", WITNESS));
     ExternalCommand.run(directory, command, DaemonCluster.TIMEOUT.multipliedBy(3)).assertSuccess();
     return tls;
   }
@@ -81,6 +89,30 @@ final class Members implements AutoCloseable {
   void kill(int index) throws IOException {
     member(index).kill();
     Files.deleteIfExists(member(index).keepalivedTrackFile());
+  }
+
+  /** Suspends the witness, and kills or suspends one balancer's daemon. */
+  void breakQuorum(int index, boolean kill) throws IOException {
+    daemons.member(WITNESS).suspend();
+    if (kill) {
+      kill(index);
+    } else {
+      member(index).suspend();
+    }
+  }
+
+  /** Waits until the running daemons have noticed that they lack a quorum. */
+  void awaitNoLeader() {
+    Polling.until(
+        "the end of the leader's term",
+        () -> running().stream().allMatch(i -> status(i).path("leader").asText("").isEmpty()));
+  }
+
+  void restoreQuorum() {
+    daemons.members().stream()
+        .filter(member -> member.isAlive() && !member.isAliveAndNotSuspended())
+        .forEach(TestClusterMember::resume);
+    startMissing();
   }
 
   void awaitHealthy() {
@@ -103,7 +135,12 @@ final class Members implements AutoCloseable {
   }
 
   boolean isRunning(int index) {
-    return member(index).isAlive();
+    return member(index).isAliveAndNotSuspended();
+  }
+
+  /** Returns the balancers whose daemons are neither dead nor suspended. */
+  List<Integer> running() {
+    return IntStream.range(0, Testbed.BALANCERS).filter(this::isRunning).boxed().toList();
   }
 
   /** Waits for a leader, whether or not it could take a VIP. */
@@ -120,18 +157,32 @@ final class Members implements AutoCloseable {
         () -> ControlSocketRequests.send(member(index), request).exitCode() == 0);
   }
 
+  /** Runs {@code ssyncdctl unban} until only the balancers without a daemon are outstanding. */
+  void unban(int index, String address) {
+    ObjectNode request = newRequest("unban").put("client", address);
+    Polling.until(
+        "the unban of " + address,
+        () -> {
+          ControlSocketClient.Reply reply = ControlSocketRequests.send(member(index), request);
+          if (reply.exitCode() != 0 && reply.exitCode() != TEMPORARY_FAILURE) {
+            throw new IllegalStateException("The unban failed: " + reply);
+          }
+          return reply.exitCode() == 0 || reply.result().path("done").size() >= running().size();
+        });
+  }
+
   Holder awaitHolder() {
     return Polling.untilPresent("a leader whose track file lets it take the VIP", this::findHolder);
   }
 
   private Optional<Holder> findHolder() throws IOException {
-    for (TestClusterMember member : daemons.runningMembers()) {
+    for (int index : running()) {
+      TestClusterMember member = member(index);
       Path trackFile = member.keepalivedTrackFile();
       if (Files.exists(trackFile) && Files.readString(trackFile).strip().matches("\\d+")) {
         Optional<JsonNode> status =
             member.status().filter(json -> json.path("leader").asText().equals(member.name()));
         if (status.isPresent()) {
-          int index = daemons.members().indexOf(member);
           return Optional.of(new Holder(index, status.get().required("term").asLong()));
         }
       }
@@ -151,9 +202,24 @@ final class Members implements AutoCloseable {
 
   /** Returns whether the member has applied an entry with this key. */
   boolean hasCommitted(int index, String table, String key) {
-    ObjectNode request = newRequest("show").put("kind", "haproxy").put("scope", table);
-    return ControlSocketRequests.send(member(index), request).items().stream()
-        .anyMatch(item -> item.path("key").asText().equals(key));
+    return hasCommitted(index, table, List.of(key));
+  }
+
+  boolean hasCommitted(int index, String table, List<String> keys) {
+    return records(index, table).map(item -> item.path("key").asText()).toList().containsAll(keys);
+  }
+
+  /** Returns whether the member has applied an entry with this key in which gpt0 is 1. */
+  boolean hasCommittedTag(int index, String table, String key) {
+    return records(index, table)
+        .anyMatch(
+            item -> item.path("key").asText().equals(key) && item.toString().contains("gpt0=1"));
+  }
+
+  private Stream<JsonNode> records(int index, String table) {
+    ObjectNode request =
+        newRequest("show").put("kind", "haproxy").put("scope", table).put("reveal", true);
+    return ControlSocketRequests.send(member(index), request).items().stream();
   }
 
   /**

@@ -42,7 +42,7 @@ final class RequestSender {
   }
 
   /** A failed connection is a result to compare, so it yields a response with the status 0. */
-  Response send(String balancer, Request request) {
+  Response send(String balancer, int port, Request request) {
     long startNanos = System.nanoTime();
     try (Socket tcp = new Socket()) {
       int timeoutMs = (int) DaemonCluster.TIMEOUT.toMillis();
@@ -50,12 +50,12 @@ final class RequestSender {
       tcp.setTcpNoDelay(true);
       // Closing with a reset leaves no port in TIME_WAIT.
       tcp.setSoLinger(true, 0);
-      tcp.connect(new InetSocketAddress(balancer, ConfigFiles.CLIENT_PORT), timeoutMs);
+      tcp.connect(new InetSocketAddress(balancer, port), timeoutMs);
       tcp.getOutputStream().write(request.proxyHeader());
       if (!request.site().has(Site.Trait.TLS)) {
         return exchange(tcp, request, startNanos);
       }
-      try (Socket secure = tls.createSocket(tcp, balancer, ConfigFiles.CLIENT_PORT, true)) {
+      try (Socket secure = tls.createSocket(tcp, balancer, port, true)) {
         return exchange(secure, request, startNanos);
       }
     } catch (IOException e) {

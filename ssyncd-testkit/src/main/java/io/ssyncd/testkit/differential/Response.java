@@ -14,6 +14,10 @@ record Response(int status, int machine, int port, String forwardedFor, String d
     return new Response(0, 0, 0, "", reason);
   }
 
+  Response withDetail(String more) {
+    return new Response(status, machine, port, forwardedFor, detail + ", " + more);
+  }
+
   boolean isServed() {
     return status == 200;
   }
@@ -22,6 +26,9 @@ record Response(int status, int machine, int port, String forwardedFor, String d
   public String toString() {
     if (!isServed()) {
       return (status == 0 ? "no response" : "status " + status) + " (" + detail + ")";
+    }
+    if (machine == 0) {
+      return "admitted (" + detail + ")";
     }
     return "%s port %d%s (%s)"
         .formatted(

@@ -6,6 +6,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
@@ -21,6 +22,7 @@ sealed class Round permits ActiveRound {
   final Site site;
   final ConfigFiles files;
   final Clients clients;
+  private final Bans bans;
   final String markerTable;
   final List<Deployment> deployments;
   private final List<String> history = new ArrayList<>();
@@ -38,6 +40,7 @@ sealed class Round permits ActiveRound {
     this.site = scenario.site();
     this.files = new ConfigFiles(site, "_" + number, testbed.machines, testbed.certificate);
     this.clients = new Clients(testbed, scenario, files);
+    this.bans = new Bans(testbed, files, clients.comparisons());
     this.markerTable = files.name(ConfigFiles.MARKER_TABLE);
     this.deployments = new ArrayList<>(Collections.nCopies(Testbed.BALANCERS, scenario.initial()));
   }
@@ -62,6 +65,7 @@ sealed class Round permits ActiveRound {
       note("lb" + (holder.index() + 1) + (scenario.active() ? " leads: " : " serves: ") + step);
       int compared = comparisons().size();
       execute(step);
+      bans.compare();
       long plainFailures =
           comparisons().stream().skip(compared).filter(c -> !c.plainMeetsExpectation()).count();
       if (plainFailures > 0) {
@@ -147,6 +151,12 @@ sealed class Round permits ActiveRound {
     } else if (step instanceof Step.ClearSessions clear) {
       clients.awaitEndOfHold(holder.index());
       clearSessions(new Random(clear.seed()));
+    } else if (step instanceof Step.ChangeBans change) {
+      bans.change(serving(), /* hasQuorum= */ true, new Random(change.seed()));
+    } else if (step instanceof Step.Flood flood) {
+      changeBansDuringFlood(new Random(flood.seed()));
+    } else if (step instanceof Step.LostQuorum lost) {
+      loseQuorum(lost);
     } else if (step instanceof Step.Handover handover) {
       handOver((holder.index() + handover.offset()) % Testbed.BALANCERS);
     } else if (step instanceof Step.Crash crash) {
@@ -154,6 +164,78 @@ sealed class Round permits ActiveRound {
     } else {
       boot();
     }
+  }
+
+  /** Returns the balancers that receive new clients and the operator's commands. */
+  private List<Integer> serving() {
+    return members.running().stream().filter(this::serves).toList();
+  }
+
+  private void changeBansDuringFlood(Random random) throws IOException {
+    List<Integer> serving = serving();
+    int source = serving.get(random.nextInt(serving.size()));
+    bans.flood(source);
+    Future<Boolean> flood =
+        testbed.submit(
+            () -> {
+              bans.flood(source);
+              return true;
+            });
+    try {
+      bans.change(serving, /* hasQuorum= */ true, random);
+    } finally {
+      Testbed.join(flood);
+    }
+  }
+
+  private void loseQuorum(Step.LostQuorum step) throws IOException {
+    members.awaitAllJoined();
+    awaitEverythingCommitted();
+    members.breakQuorum((holder.index() + step.offset()) % Testbed.BALANCERS, step.kill());
+    List<String> markers;
+    try {
+      markers = serveWithoutQuorum(new Random(step.seed()));
+    } finally {
+      members.restoreQuorum();
+    }
+    members.awaitAllJoined();
+    holder = awaitHolder();
+    if (faults().isEmpty()) {
+      for (int i = 0; i < Testbed.BALANCERS; i++) {
+        int index = i;
+        Polling.until(
+            "the commit of the entries that were created without a quorum",
+            () -> members.hasCommitted(index, markerTable, markers));
+      }
+      awaitMarkersCommitted();
+    }
+  }
+
+  /** Returns markers that were set after the logins. */
+  private List<String> serveWithoutQuorum(Random random) throws IOException {
+    if (!scenario.active()) {
+      // Only then does keepalived give the VIP to a balancer that is not the leader.
+      members.awaitNoLeader();
+    }
+    List<Integer> reachable = members.running();
+    List<Integer> sources = serving().isEmpty() ? reachable.subList(0, 1) : serving();
+    List<String> markers = new ArrayList<>();
+    for (int source : sources) {
+      // Balancers fill a template's slots in different orders, so a name is not one machine.
+      List<Integer> arrived =
+          site.has(Site.Trait.DNS) ? List.of() : clients.logInNew(source, random);
+      awaitPlainPeers(source);
+      for (int pass = 0; pass < 2; pass++) {
+        String marker = setMarker(testbed.ssyncd.get(source));
+        markers.add(marker);
+        for (int target : reachable) {
+          Polling.allowSharing(() -> testbed.ssyncd.get(target).hasEntry(markerTable, marker));
+        }
+      }
+      reachable.forEach(target -> clients.sendReturning(target, arrived));
+    }
+    bans.change(sources, /* hasQuorum= */ false, random);
+    return markers;
   }
 
   private boolean hasBlog() {
@@ -177,6 +259,9 @@ sealed class Round permits ActiveRound {
     Deployment previous = deployments.set(index, next);
     if (index == holder.index() && (restart || next.tableSize() < previous.tableSize())) {
       awaitEverythingCommitted();
+    }
+    if (restart) {
+      bans.beforeRestart();
     }
     Clients.Disruption disruption =
         balancer -> {
@@ -211,7 +296,7 @@ sealed class Round permits ActiveRound {
   List<String> stickyTables(Balancer balancer) throws IOException {
     Site.Limit limit = site.limit();
     return balancer.tables().stream()
-        .filter(table -> !table.equals(markerTable))
+        .filter(table -> !table.equals(markerTable) && !table.startsWith(Bans.TABLE_PREFIX))
         .filter(table -> limit == null || !table.equals(files.name(limit.table())))
         .toList();
   }
@@ -251,6 +336,9 @@ sealed class Round permits ActiveRound {
   private void crash(boolean wholeHost) throws IOException {
     members.awaitAllJoined();
     awaitEverythingCommitted();
+    if (wholeHost) {
+      bans.beforeRestart();
+    }
     members.kill(holder.index());
     if (wholeHost) {
       testbed.onBothSetups(balancers -> balancers.get(holder.index()).close());
@@ -310,13 +398,17 @@ sealed class Round permits ActiveRound {
    * second marker, set after the first has arrived, cannot.
    */
   void awaitPlainPeers() throws IOException {
+    awaitPlainPeers(holder.index());
+  }
+
+  private void awaitPlainPeers(int source) throws IOException {
     for (Balancer peer : testbed.plain) {
       Polling.until(
           "the resync of the plain peer " + peer.address(),
           () -> !peer.isRunning() || peer.hasFinishedResync());
     }
     for (int i = 0; i < 2; i++) {
-      String key = setMarker(testbed.plain.get(holder.index()));
+      String key = setMarker(testbed.plain.get(source));
       for (Balancer peer : testbed.plain) {
         Polling.until(
             "marker " + key + " on the plain peer " + peer.address(),

@@ -37,8 +37,18 @@ record Scenario(Site site, boolean active, long seed, Deployment initial, List<S
 
     /** Ends with a failover, because only a failover shows what the standbys hold. */
     List<Step> generate() {
+      addBanChange();
       addTraffic();
+      // Each of the two costs seconds, so it happens in every fourth round.
+      int floodEpisode = random.nextInt(4 * EPISODES);
+      int lostQuorumEpisode = random.nextInt(4 * EPISODES);
       for (int i = 0; i < EPISODES; i++) {
+        if (i == floodEpisode) {
+          steps.add(new Step.Flood(random.nextLong()));
+        }
+        if (i == lostQuorumEpisode) {
+          addLostQuorum();
+        }
         if (active) {
           addRace();
         }
@@ -71,6 +81,17 @@ record Scenario(Site site, boolean active, long seed, Deployment initial, List<S
       }
     }
 
+    private void addBanChange() {
+      steps.add(new Step.ChangeBans(random.nextLong()));
+    }
+
+    private void addLostQuorum() {
+      boolean kill = !hasCrashed && random.nextInt(3) == 0;
+      hasCrashed |= kill;
+      steps.add(new Step.LostQuorum(random.nextInt(3), kill, random.nextLong()));
+      addTraffic();
+    }
+
     private void addTraffic() {
       steps.add(new Step.Traffic(random.nextLong()));
     }
@@ -84,6 +105,9 @@ record Scenario(Site site, boolean active, long seed, Deployment initial, List<S
         steps.add(new Step.SetEntries(random.nextLong()));
       } else if (site.limit() != null && choice <= 6) {
         steps.add(new Step.ClearEntries(random.nextLong(), random.nextBoolean()));
+      }
+      if (random.nextBoolean()) {
+        addBanChange();
       }
     }
 
@@ -121,6 +145,7 @@ record Scenario(Site site, boolean active, long seed, Deployment initial, List<S
         hasCrashed = true;
         steps.add(new Step.Crash(random.nextInt(4) > 0));
         addTraffic();
+        addBanChange();
         steps.add(new Step.Boot());
       }
     }

@@ -58,6 +58,21 @@ sealed interface Step {
   /** A machine fails right after clients have logged in on it, and recovers. Active-active only. */
   record ShortOutage(int machine, long seed) implements Step {}
 
+  /** The operator bans and unbans the clients of {@link Bans}. */
+  record ChangeBans(long seed) implements Step {}
+
+  /** As {@link ChangeBans}, while new keys overflow another table. */
+  record Flood(long seed) implements Step {}
+
+  /**
+   * The witness and one daemon fail, so that two balancers reach each other without a quorum. New
+   * clients arrive and bans change, and then the quorum returns.
+   *
+   * @param offset 0 if the leader's daemon fails, or 1 or 2 for a follower's
+   * @param kill whether that daemon dies instead of hanging
+   */
+  record LostQuorum(int offset, boolean kill, long seed) implements Step {}
+
   /** Moves the VIP to the standby at the given offset, as {@code ssyncdctl switch} does. */
   record Handover(int offset) implements Step {}
 

@@ -46,7 +46,8 @@ class ScenarioTest {
           assertThat(steps.get(i + 1)).isInstanceOf(Step.Traffic.class);
         }
         if (steps.get(i) instanceof Step.Crash) {
-          assertThat(steps.get(i + 2)).isInstanceOf(Step.Boot.class);
+          assertThat(steps.get(i + 2)).isInstanceOf(Step.ChangeBans.class);
+          assertThat(steps.get(i + 3)).isInstanceOf(Step.Boot.class);
         }
       }
     }
