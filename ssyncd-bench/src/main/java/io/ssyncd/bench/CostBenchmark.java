@@ -23,7 +23,9 @@ import java.util.concurrent.TimeUnit;
  *       together they would saturate two cores.
  *   <li>{@code slow}: the same at 20 new entries a second, for all products together.
  *   <li>{@code disk}: one long round at each of those rates, for all products together.
- *   <li>{@code lag}: the time from a response until both standbys' HAProxys have the entry.
+ *   <li>{@code lag}: the time from a response until both standbys' HAProxys have the entry. If the
+ *       settings select active-active mode, {@code lag.fromFollower} is the same for a follower's
+ *       clients.
  *   <li>{@code ingest}: new entries a second. Each round adds an equal share of the final size.
  *   <li>{@code refill}: the rate at which a standby's restarted HAProxy receives the full table.
  *   <li>{@code loss}, only on request: the loss window, in another cluster with simulated Pounds.
@@ -37,7 +39,8 @@ import java.util.concurrent.TimeUnit;
  * {@link UsageWindow} describes most fields, and {@link CostSummary} the ratios. The others are:
  *
  * <ul>
- *   <li>{@code perSecond}: the entries per second, until all HAProxys have them.
+ *   <li>{@code perSecond}: the entries per second, until all HAProxys have them and, during the
+ *       ingest, the log has committed them.
  *   <li>{@code secondsUntilQuiet}: the duration of a refill including its background work.
  *   <li>{@code entries}: the table's size after the round.
  * </ul>
@@ -146,9 +149,7 @@ final class CostBenchmark {
             measureUnderLoad("disk.slow", SLOW_RATE, 1, DISK_SECONDS);
             measureUnderLoad("disk.busy", BUSY_RATE, 1, DISK_SECONDS);
           }
-          case "lag" ->
-              takeTurns(
-                  phase, (cluster, prefix) -> addLatency(prefix, cluster.measureLag(LAG_SECONDS)));
+          case "lag" -> takeTurns(phase, this::measureLag);
           case "ingest" -> measureIngest();
           case "refill" -> measureRefill();
           default -> throw new AssertionError(phase);
@@ -267,6 +268,14 @@ final class CostBenchmark {
     checkLeaders(phase);
   }
 
+  private void measureLag(StickTableCluster cluster, String prefix)
+      throws IOException, InterruptedException {
+    addLatency(prefix, cluster.measureLag(0, LAG_SECONDS));
+    if (SsyncdCluster.SETTINGS.contains("active-active")) {
+      addLatency(prefix + "fromFollower.", cluster.measureLag(1, LAG_SECONDS));
+    }
+  }
+
   /** The rounds together grow the tables to the refill's size, or at least by the initial size. */
   private void measureIngest() throws IOException, InterruptedException {
     int present =
@@ -277,6 +286,7 @@ final class CostBenchmark {
         (cluster, prefix) -> {
           long began = System.nanoTime();
           grow(cluster, count);
+          cluster.awaitCommitted();
           results.add(prefix + "perSecond", count / LatencyBenchmark.secondsSince(began));
           results.add(prefix + "entries", cluster.entryCount());
           cluster.awaitQuiet();

@@ -20,14 +20,18 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.locks.LockSupport;
 
 /**
  * Finds out when entries arrive in the table {@code shop} of all given HAProxys. It polls one
- * runtime socket once a millisecond for the oldest missing entry, so each result is an upper bound.
+ * runtime socket for the oldest missing entry, so each result is an upper bound. The pause between
+ * polls is a tenth of the wait so far, from 0.1 to 1 ms, so that short lags are resolved too.
  * Thread-safe.
  */
 final class StickEntryProbe implements AutoCloseable {
   private static final Duration TIMEOUT = Duration.ofMinutes(1);
+  private static final long MIN_PAUSE_NANOS = 100_000;
+  private static final long MAX_PAUSE_NANOS = 1_000_000;
   private static final String PROMPT = "> ";
 
   private final List<SocketChannel> sockets = new ArrayList<>();
@@ -45,7 +49,8 @@ final class StickEntryProbe implements AutoCloseable {
   }
 
   void watch(String key) {
-    arrivals.put(key, poller.submit(() -> pollUntilPresent(key)));
+    long sinceNanos = System.nanoTime();
+    arrivals.put(key, poller.submit(() -> pollUntilPresent(key, sinceNanos)));
   }
 
   /** Returns the {@link System#nanoTime} at which a watched entry was first seen. */
@@ -57,10 +62,11 @@ final class StickEntryProbe implements AutoCloseable {
     }
   }
 
-  private long pollUntilPresent(String key) throws IOException, InterruptedException {
+  private long pollUntilPresent(String key, long sinceNanos) throws IOException {
     for (SocketChannel socket : sockets) {
       while (!request(socket, "show table shop key " + key).contains("key=" + key)) {
-        TimeUnit.MILLISECONDS.sleep(1);
+        long tenth = (System.nanoTime() - sinceNanos) / 10;
+        LockSupport.parkNanos(Math.max(MIN_PAUSE_NANOS, Math.min(tenth, MAX_PAUSE_NANOS)));
       }
     }
     return System.nanoTime();

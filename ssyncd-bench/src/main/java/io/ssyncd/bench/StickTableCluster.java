@@ -18,6 +18,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.LongSummaryStatistics;
 import java.util.concurrent.TimeUnit;
@@ -51,6 +52,9 @@ abstract class StickTableCluster implements MeasuredCluster {
 
   /** Directs the load to the current leader, and returns whether there was an election. */
   abstract boolean followLeader();
+
+  /** Waits until all entries are durable. HAProxys can have them before that. */
+  abstract void awaitCommitted();
 
   int entryCount() {
     return entries;
@@ -91,11 +95,18 @@ abstract class StickTableCluster implements MeasuredCluster {
     }
   }
 
-  /** Measures how soon both standbys have a new entry, at a rate that samples every client. */
-  LatencySamples measureLag(int seconds) throws IOException, InterruptedException {
-    StickyClientLoad load = new StickyClientLoad(proxies.get(0), entries);
+  /**
+   * Measures how soon the other two HAProxys have a new entry, at a rate that samples every client.
+   *
+   * @param source the index of the HAProxy that receives the clients
+   */
+  LatencySamples measureLag(int source, int seconds) throws IOException, InterruptedException {
+    List<HaproxyProcess> sourceFirst = new ArrayList<>(proxies);
+    Collections.swap(sourceFirst, 0, source);
+    StickyClientLoad load = new StickyClientLoad(sourceFirst.get(0), entries);
     LatencySamples samples =
-        StandbyLagBenchmark.measureLag(proxies, load, StickyClientLoad.GROUPS_PER_SECOND, seconds);
+        StandbyLagBenchmark.measureLag(
+            sourceFirst, load, StickyClientLoad.GROUPS_PER_SECOND, seconds);
     entries += samples.count();
     return samples;
   }
@@ -198,6 +209,10 @@ abstract class StickTableCluster implements MeasuredCluster {
       return false;
     }
 
+    /** Plain peers store nothing. */
+    @Override
+    void awaitCommitted() {}
+
     @Override
     public List<Long> memberPids() throws IOException {
       return haproxyPids();
@@ -247,6 +262,17 @@ abstract class StickTableCluster implements MeasuredCluster {
       long before = term;
       useLeader(cluster.daemons().awaitLeader());
       return term != before;
+    }
+
+    @Override
+    void awaitCommitted() {
+      Awaitility.await(entryCount() + " committed entries")
+          .atMost(DaemonCluster.TIMEOUT)
+          .pollDelay(Duration.ZERO)
+          .pollInterval(Duration.ofMillis(20))
+          .until(
+              () -> leaderFirst.get(0).status().orElseThrow().at("/sessions/haproxy/" + TABLE),
+              count -> count.asInt() >= entryCount());
     }
 
     private void useLeader(TestClusterMember leader) {
