@@ -81,6 +81,7 @@ final class Bans {
   private static final class Client {
     final int number;
     final Kind kind;
+    final List<String> history = new ArrayList<>();
     Command last = Command.NONE;
 
     /** The balancers that the last command may not have reached yet. */
@@ -156,6 +157,7 @@ final class Bans {
   private void run(Command command, Client client, int source) throws IOException {
     String table = files.name(client.kind.table);
     client.last = command;
+    client.history.add(command + (command == Command.CLEAR_TABLE ? "" : " on lb" + (source + 1)));
     client.unreached.clear();
     if (command == Command.CLEAR_TABLE) {
       testbed.runningBalancers().forEach(each -> each.clearEntry(table, client.address()));
@@ -253,6 +255,6 @@ final class Bans {
         .sender
         .send(setup.get(balancer).address(), PORT, request)
         .withDetail(
-            "on lb%d, %s client after %s".formatted(balancer + 1, client.kind, client.last));
+            "on lb%d, %s client after %s".formatted(balancer + 1, client.kind, client.history));
   }
 }
