@@ -8,6 +8,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Random;
 import java.util.Set;
+import java.util.function.IntPredicate;
 
 /**
  * The clients that an operator bans and unbans in every round, whatever its site.
@@ -103,12 +104,14 @@ final class Bans {
 
   private final Testbed testbed;
   private final ConfigFiles files;
+  private final IntPredicate serves;
   private final List<Comparison> comparisons;
   private final List<Client> clients = new ArrayList<>();
   private int floodedKeys;
 
   /** The results are appended to {@code comparisons}. */
-  Bans(Testbed testbed, ConfigFiles files, List<Comparison> comparisons) {
+  Bans(Testbed testbed, ConfigFiles files, IntPredicate serves, List<Comparison> comparisons) {
+    this.serves = serves;
     this.testbed = testbed;
     this.files = files;
     this.comparisons = comparisons;
@@ -215,8 +218,10 @@ final class Bans {
     Set<Client> diverged = new HashSet<>();
     for (int balancer = 0; balancer < Testbed.BALANCERS; balancer++) {
       for (Client client : testbed.ssyncd.get(balancer).isRunning() ? clients : List.<Client>of()) {
-        Response plain = send(testbed.plain, balancer, client, client.kind.path);
-        Response ssyncd = send(testbed.ssyncd, balancer, client, client.kind.path);
+        // A standby has no clients, so its requests must change no entry.
+        String path = serves.test(balancer) ? client.kind.path : "/";
+        Response plain = send(testbed.plain, balancer, client, path);
+        Response ssyncd = send(testbed.ssyncd, balancer, client, path);
         if (connected.contains(balancer)) {
           client.unreached.remove(balancer);
         }

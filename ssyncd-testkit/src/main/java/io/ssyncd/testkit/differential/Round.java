@@ -40,7 +40,7 @@ sealed class Round permits ActiveRound {
     this.site = scenario.site();
     this.files = new ConfigFiles(site, "_" + number, testbed.machines, testbed.certificate);
     this.clients = new Clients(testbed, scenario, files);
-    this.bans = new Bans(testbed, files, clients.comparisons());
+    this.bans = new Bans(testbed, files, this::serves, clients.comparisons());
     this.markerTable = files.name(ConfigFiles.MARKER_TABLE);
     this.deployments = new ArrayList<>(Collections.nCopies(Testbed.BALANCERS, scenario.initial()));
   }
