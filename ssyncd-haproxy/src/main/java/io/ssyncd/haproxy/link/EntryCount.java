@@ -74,7 +74,7 @@ final class EntryCount {
   private final Scope scope;
   private final String name;
   private final TableMirror mirror;
-  private final TableLayout layout;
+
   private final long readNumber;
 
   /** Maps each key that HAProxy may have expired to the earliest time of its next lookup. */
@@ -92,7 +92,7 @@ final class EntryCount {
     this.scope = scope;
     this.name = name;
     this.mirror = tables.mirror(scope);
-    this.layout = mirror.definition.layout();
+
     this.readNumber = readNumber;
   }
 
@@ -145,12 +145,12 @@ final class EntryCount {
       return false;
     }
     int limit = Math.min(UnmirroredKeys.MAX_KEYS, mirror.size() / LINES_PER_LOOKUP);
-    if (layout.expireMs() != 0) {
+    if (layout().expireMs() != 0) {
       mirror.forEachUsedBefore(
-          nowMs() + HORIZON_MS - layout.expireMs(),
+          nowMs() + HORIZON_MS - layout().expireMs(),
           (key, usedMs) -> {
             if (doubtful.size() <= limit) {
-              doubtful.put(key, usedMs + layout.expireMs() - LocalEntry.TIME_TOLERANCE_MS);
+              doubtful.put(key, usedMs + layout().expireMs() - LocalEntry.TIME_TOLERANCE_MS);
             }
           });
     }
@@ -179,7 +179,7 @@ final class EntryCount {
 
   /** Returns the bound minus the count, or {@link Long#MAX_VALUE} if there is no bound. */
   private long compareWithBound() throws IOException, InterruptedException {
-    boolean sticks = layout.storesServer || layout.field(DataType.SERVER_ID) != null;
+    boolean sticks = layout().storesServer || layout().field(DataType.SERVER_ID) != null;
     List<String> responses =
         lookUpAndRun(
             dueKeys(),
@@ -235,7 +235,7 @@ final class EntryCount {
     } else {
       // An error message leaves the key in the bound, as does a table without expiry.
       long remainingMs =
-          layout.expireMs() != 0 && response.contains(InterruptedClear.EXPIRY)
+          layout().expireMs() != 0 && response.contains(InterruptedClear.EXPIRY)
               ? InterruptedClear.remainingMs(response)
               : HORIZON_MS;
       doubtful.put(key, startMs + remainingMs - LOOKUP_LEAD_MS);
@@ -270,6 +270,10 @@ final class EntryCount {
         .filter(line -> !line.startsWith("#"))
         .mapToLong(line -> Long.parseLong(line.split(",", column + 2)[column]))
         .sum();
+  }
+
+  private TableLayout layout() {
+    return mirror.definition.layout();
   }
 
   private long nowMs() {

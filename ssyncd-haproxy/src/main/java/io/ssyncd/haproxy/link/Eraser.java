@@ -81,7 +81,8 @@ final class Eraser implements Runnable {
                 : results.get(i) == TableCommands.Removal.REFUSED
                     && reason == Erasures.Reason.DELETED;
         connection.await(tables.out.encoder::hasSpace);
-        if (held && tables.get(key) == null) {
+        // The purge has already zeroed the entry of a summed table.
+        if (held && tables.layout(key.scope()) != null && tables.get(key) == null) {
           tables.out.blank(key);
           if (inUse) {
             blanked.add(key);
@@ -114,7 +115,7 @@ final class Eraser implements Runnable {
 
   /** HAProxy would truncate or convert any other key, and then delete another client's entry. */
   private boolean fitsItsTable(OpaqueKey key) {
-    TableLayout layout = tables.layout(key.scope());
+    TableLayout layout = tables.anyLayout(key.scope());
     return layout != null && layout.accepts(StickEntry.blank(key, layout, 0));
   }
 

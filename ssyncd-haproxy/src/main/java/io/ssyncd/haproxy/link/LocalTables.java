@@ -134,6 +134,12 @@ public final class LocalTables {
     return mirror == null ? null : mirror.definition.layout();
   }
 
+  /** Like {@link #layout}, but also for a summed table. */
+  @Nullable TableLayout anyLayout(Scope scope) {
+    TableLayout layout = layout(scope);
+    return layout == null ? summed.layout(scope) : layout;
+  }
+
   /** Needs the connection's lock. */
   public TableMirror mirror(Scope scope) {
     return mirrors.of(scope);

@@ -169,7 +169,7 @@ public final class PeerWriter implements AutoCloseable {
     LocalEntry local = get(key);
     if (local != null) {
       tables().out.erase(local.entry());
-    } else if (tables().layout(key.scope()) != null) {
+    } else if (tables().anyLayout(key.scope()) != null) {
       connection.member.erasures.add(key, Erasures.Reason.PURGED_UNSEEN, 0);
     }
     return local != null && !(local.mayBeRemnant() && TableCommands.keyArgument(key) == null);

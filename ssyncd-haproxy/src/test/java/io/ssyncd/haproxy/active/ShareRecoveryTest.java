@@ -174,6 +174,11 @@ class ShareRecoveryTest {
     }
 
     @Override
+    public void send(String member, byte[] message) {
+      throw new UnsupportedOperationException();
+    }
+
+    @Override
     public Set<String> reachableBalancers() {
       return equals(running.get(name)) ? without(running.keySet()) : Set.of();
     }

@@ -39,8 +39,6 @@ final class StickTableWorkload {
   /** How long active-active balancers wait for each other's {@code clear table}. */
   private static final long CLEAR_WINDOW_MS = 30_000;
 
-  private static final long VIP_POLL_MS = 500;
-
   private enum Action {
     NONE,
     /** A client without a server gets one, and a tracking rule may then see it elsewhere. */
@@ -69,9 +67,6 @@ final class StickTableWorkload {
   /** When each balancer last had a daemon with a quorum. */
   private final long[] inQuorumMs;
 
-  /** When each balancer last received no clients. */
-  private final long[] notServingMs;
-
   /** When any balancer was last cut off, or the leader changed. */
   private long disturbedMs;
 
@@ -87,7 +82,6 @@ final class StickTableWorkload {
     this.daemonDownMs = new long[balancers.size()];
     this.inQuorumMs = new long[balancers.size()];
     this.cutOffMs = new long[balancers.size()];
-    this.notServingMs = new long[balancers.size()];
   }
 
   void start() {
@@ -117,10 +111,9 @@ final class StickTableWorkload {
       leader = site.leader();
       disturbedMs = nowMs();
     }
-    List<Integer> serving = site.serving();
     for (Balancer balancer : balancers) {
       int i = balancer.index;
-      notServingMs[i] = serving.contains(i) ? notServingMs[i] : nowMs();
+
       boolean hasQuorum = leader >= 0 && site.isConnected(i, leader);
       boolean stillBehind = activeActive && !hasQuorum && nowMs() - daemonDownMs[i] <= TICK_MS;
       if (!site.daemonRuns(i) || stillBehind) {
@@ -183,9 +176,6 @@ final class StickTableWorkload {
     long beganMs;
     boolean busy;
 
-    /** When the actor last received no clients before the action. */
-    long vipArrivedMs;
-
     /** When the wait for the next check began. A request that changes the entry restarts it. */
     long quietSinceMs;
 
@@ -217,7 +207,10 @@ final class StickTableWorkload {
     void tick() {
       noteLimits();
       long waitMs =
-          SETTLE_MS + (activeActive && isClear() && !done ? CLEAR_WINDOW_MS + SETTLE_MS : 0);
+          SETTLE_MS
+              + (isClear() && !done && (activeActive || action == Action.CLEAR_ALL)
+                  ? CLEAR_WINDOW_MS + SETTLE_MS
+                  : 0);
       if (nowMs() - Math.max(quietSinceMs, disturbedMs) >= waitMs) {
         settle();
         return;
@@ -265,7 +258,7 @@ final class StickTableWorkload {
       action = next;
       actor = balancer;
       beganMs = nowMs();
-      vipArrivedMs = notServingMs[balancer.index];
+
       quietSinceMs = beganMs;
       busy = !isClear() && random.nextBoolean();
       site.trace(number, "begins " + next + " on " + balancer + (busy ? "" : ", and stays idle"));
@@ -306,13 +299,7 @@ final class StickTableWorkload {
       if (!left.equals(found)) {
         quietSinceMs = nowMs();
       }
-      // failover.md, "After a boot": the restore merges the old ban into an entry that looks
-      // lifted.
-      boolean outdated =
-          action != Action.NONE
-              && (!isResult(found)
-                  || ((done || unrestored.contains(balancer)) && !found.equals(committed)));
-      if (!activeActive && outdated && (done || !balancer.equals(actor))) {
+      if (!activeActive && action == Action.ARRIVE && givenServers.size() > 1) {
         limit = Exemption.CLIENT_USED_BOTH_SIDES;
       }
     }
@@ -352,13 +339,8 @@ final class StickTableWorkload {
       boolean changesOneProxy =
           action == Action.ARRIVE || action == Action.BAN || action == Action.LIFT;
       if (changesOneProxy && !done) {
-        if (actor.changedMs >= beganMs
-            || (!activeActive && daemonDownMs[actor.index] >= beganMs - 1000)) {
+        if (actor.changedMs >= beganMs) {
           limit = Exemption.CHANGE_NOT_COMMITTED;
-        } else if (!activeActive
-            && notServingMs[actor.index] > vipArrivedMs
-            && nowMs() - vipArrivedMs <= VIP_POLL_MS) {
-          limit = Exemption.VIP_UNNOTICED;
         }
       }
       // The restore can cross the command, and HAProxy then reports only the restored entry.
@@ -383,13 +365,12 @@ final class StickTableWorkload {
           }
         }
       }
-      if (action == Action.CLEAR_ALL && disturbedMs >= beganMs - SETTLE_MS) {
-        limit = Exemption.CLEAR_DISTURBED;
-      }
-      if (activeActive && action == Action.LIFT) {
-        for (long downMs : daemonDownMs) {
-          limit = downMs >= beganMs - 1000 ? Exemption.BAN_LIFTED_WITHOUT_DAEMON : limit;
-        }
+      if (action == Action.CLEAR_ALL
+          && !done
+          && balancers.stream()
+              .anyMatch(
+                  each -> each.startedMs >= beganMs - SETTLE_MS || !each.haproxy.isRunning())) {
+        limit = Exemption.CLEAR_HIDDEN_BY_RESTART;
       }
     }
 
@@ -429,14 +410,9 @@ final class StickTableWorkload {
     private void settle() {
       for (Balancer balancer : balancers) {
         Data local = balancer.dataOf(cookie);
-        if (!local.equals(committed)) {
-          boolean unnoticed = limit == Exemption.VIP_UNNOTICED && !done && balancer.equals(actor);
-          require(unnoticed, "is " + local + " on " + balancer + ", but committed as " + committed);
-          site.count(limit);
-          // A failover would revive that version, so the client takes no further part.
-          clients.set(clients.indexOf(this), new Client(number + CLIENTS));
-          return;
-        }
+        require(
+            local.equals(committed),
+            "is " + local + " on " + balancer + ", but committed as " + committed);
       }
       // A purge that failed has told its operator so.
       if (!isResult(committed) && (action != Action.PURGE || done)) {

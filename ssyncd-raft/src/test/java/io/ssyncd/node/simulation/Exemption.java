@@ -26,14 +26,10 @@ public enum Exemption {
   /** failover.md, "What is lost when": the balancer failed before its change was committed. */
   CHANGE_NOT_COMMITTED,
 
-  /** active-active.md, "Limits": a ban that was lifted while a daemon was down returns with it. */
-  BAN_LIFTED_WITHOUT_DAEMON,
-
   /**
-   * active-active.md, "Sticky entries", and haproxy.md, "Operate": ssyncd restores a cleared entry
-   * if a fault, a reload or a handover precedes its deletion.
+   * haproxy.md, "Lift a ban": HAProxy restarted before the daemon could find a {@code clear table}.
    */
-  CLEAR_DISTURBED,
+  CLEAR_HIDDEN_BY_RESTART,
 
   /** limitations.md: the VIP left a balancer before its daemon had noticed the VIP. */
   VIP_UNNOTICED,
