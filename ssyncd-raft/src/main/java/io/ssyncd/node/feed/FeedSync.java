@@ -452,7 +452,9 @@ final class FeedSync {
                     ? progress.hasRecentTraffic(now) || member.mayPoundHaveClients(now)
                     : member.mayReceiveClients(),
                 isPromoted(),
-                earlierKindsDone || turnNanos != null));
+                earlierKindsDone || turnNanos != null,
+                kind.supportsActiveActive() && local.isProxyEmptyAfterRestart()));
+    proxyWasEmpty &= action == Action.RESTORE_ALONE;
     if (turnNanos == null && (action == Action.PROMOTE || action == Action.RESTORE_ALONE)) {
       turnNanos = now;
     }
@@ -470,6 +472,10 @@ final class FeedSync {
       delay = Duration.ZERO;
     }
     maySync = action.isStandbySync() || (following && activeActive && action == Action.PROMOTE);
+  }
+
+  boolean needsLastKnownReplica() {
+    return action == Action.RESTORE_ALONE;
   }
 
   /** A slow write delays the later kinds by at most {@code promotion.deadline}. */

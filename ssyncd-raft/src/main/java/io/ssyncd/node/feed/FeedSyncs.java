@@ -269,6 +269,9 @@ public final class FeedSyncs implements TableListener {
       sync.advance();
       done &= !sync.delaysLaterKinds();
     }
+    if (outage != null && Lists.any(syncs, FeedSync::needsLastKnownReplica)) {
+      startLoadIfNeeded(outage);
+    }
   }
 
   private WritePolicy.Member situation(long nowNanos, boolean isStandby) {
@@ -317,7 +320,15 @@ public final class FeedSyncs implements TableListener {
       current.hadRoundWithVip |= serving.holdsVip();
       syncs.forEach(FeedSync::beginRound);
     }
+    if (!current.servingAlone && current.loaded) {
+      // The refill of an HAProxy has loaded the replica, so no load will report this round.
+      loop.execute(this::onProgress);
+    }
     current.servingAlone = true;
+    startLoadIfNeeded(current);
+  }
+
+  private void startLoadIfNeeded(Outage current) {
     if (!current.loaded && loader == null && runtime.nanoTime() - current.nextLoadNanos >= 0) {
       loader = runtime.start("ssyncd-replica-" + self, () -> load(current));
     }
@@ -361,6 +372,7 @@ public final class FeedSyncs implements TableListener {
         serving.holdsVip() || serving.strictGate() || (current != null && current.hadRoundWithVip);
     List<FeedSync> round = Lists.filter(syncs, each -> allFeeds || each.local().isActiveActive());
     if (current != null
+        && current.servingAlone
         && hasLastKnownRecords()
         && round.stream().allMatch(FeedSync::wasAttempted)) {
       if (!current.roundEnded && !restored) {

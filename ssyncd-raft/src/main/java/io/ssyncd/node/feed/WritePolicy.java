@@ -11,7 +11,8 @@ import org.jspecify.annotations.Nullable;
  * because standby sync has already filled its proxies. If the daemon has had no quorum since its
  * start, they may be empty, so it only waits as long as an election can take. A member behind the
  * strict gate starts after half of the deadline, because its gate opens at the deadline. An
- * active-active proxy always serves, so it needs neither the VIP nor a role.
+ * active-active proxy always serves, so it needs neither the VIP nor a role. An HAProxy that has
+ * lost its entries is refilled on any host, because it has nothing newer than the replica.
  *
  * @param deadline {@code promotion.deadline}
  * @param electionTime a shorter lack of a quorum may be an election
@@ -85,13 +86,15 @@ record WritePolicy(Duration deadline, Duration electionTime) {
   /**
    * @param promoted whether the feed is in sync up to the first entry of this leader's term
    * @param hasTurn whether the earlier record kinds have been attempted
+   * @param emptyHaproxy whether this is an HAProxy that has restarted and is not filled yet
    */
   record Destination(
       boolean activeActive,
       boolean standbySync,
       boolean mayHaveClients,
       boolean promoted,
-      boolean hasTurn) {}
+      boolean hasTurn,
+      boolean emptyHaproxy) {}
 
   Action decide(Member member, Destination feed) {
     boolean leads = member.role() == Role.LEADER;
@@ -105,7 +108,7 @@ record WritePolicy(Duration deadline, Duration electionTime) {
     if (leads) {
       return feed.promoted() ? Action.SYNC_AS_LEADER : Action.WAIT_FOR_TURN;
     }
-    if (servesAlone(member, feed.activeActive())) {
+    if (servesAlone(member, feed.activeActive()) || needsRefill(member, feed)) {
       return feed.hasTurn() ? Action.RESTORE_ALONE : Action.WAIT_FOR_TURN;
     }
     if (member.outage() != null) {
@@ -118,6 +121,14 @@ record WritePolicy(Duration deadline, Duration electionTime) {
       return Action.WAIT_FOR_CATCH_UP;
     }
     return feed.standbySync() ? sync : Action.WAIT_FOR_PROMOTION;
+  }
+
+  private boolean needsRefill(Member member, Destination feed) {
+    Outage outage = member.outage();
+    return feed.emptyHaproxy()
+        && feed.standbySync()
+        && outage != null
+        && outage.length().compareTo(electionTime) >= 0;
   }
 
   /** Returns whether clients may depend on a proxy that no leader can fill. */

@@ -36,6 +36,7 @@ class WritePolicyTest {
       5s strict                             | alone
       10s vip                               | alone
       2s !vip !strict activeActive !caughtUp | alone
+      2s emptyHaproxy sync                  | alone
       0s                                    | WAIT_FOR_QUORUM
       NONE                                  | WAIT_FOR_LEADER
       !caughtUp                             | WAIT_FOR_CATCH_UP
@@ -56,7 +57,8 @@ class WritePolicyTest {
           "sync",
           "clients",
           "promoted",
-          "turn");
+          "turn",
+          "emptyHaproxy");
   private static final List<Integer> OUTAGE_SECONDS = List.of(0, 2, 5, 10);
 
   @Test
@@ -124,6 +126,7 @@ class WritePolicyTest {
             facts.contains("sync"),
             facts.contains("clients"),
             facts.contains("promoted"),
-            facts.contains("turn")));
+            facts.contains("turn"),
+            facts.contains("emptyHaproxy")));
   }
 }
