@@ -55,6 +55,7 @@ import org.slf4j.LoggerFactory;
 final class DaemonRunner {
   private static final Logger log = LoggerFactory.getLogger(DaemonRunner.class);
   private static final long DRAIN_POLL_MILLIS = 50;
+  private static final Duration MIN_RESTART_INTERVAL = Duration.ofSeconds(10);
   private static final Duration NFT_START_TIMEOUT = Duration.ofSeconds(10);
 
   private final FilePermissionMonitor files;
@@ -91,8 +92,11 @@ final class DaemonRunner {
   }
 
   /**
-   * Runs until a quit request, a termination signal or a fatal error. If the member stops or cannot
-   * start because the disk is full, waits for free space and starts the member again.
+   * Runs until a quit request, a termination signal or a fatal error.
+   *
+   * <p>A full disk normally only pauses the Raft log. It halts the member if even an overwrite or a
+   * flush fails, as on btrfs. The member then restarts at once, with a paused log. Only if it
+   * cannot start, or halts again soon, does the daemon wait for free space.
    *
    * @return the exit code
    * @throws LogRefusedException if the Raft log refuses to start
@@ -103,11 +107,16 @@ final class DaemonRunner {
     Runtime.getRuntime()
         .addShutdownHook(Threads.newThread("shutdown", () -> requestStopAndAwaitShutdown(stopped)));
     try (SystemdNotifier systemd = SystemdNotifier.start(System.getenv())) {
+      long nextRestartNanos = System.nanoTime();
       do {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
         boolean full;
         try {
           full = runMemberUntilStopped(disk, systemd);
+          if (full && System.nanoTime() - nextRestartNanos >= 0) {
+            nextRestartNanos = System.nanoTime() + MIN_RESTART_INTERVAL.toNanos();
+            continue;
+          }
         } catch (LogRefusedException e) {
           full = disk.isFreeSpaceBelowConfiguredMinimum();
           if (!full) {

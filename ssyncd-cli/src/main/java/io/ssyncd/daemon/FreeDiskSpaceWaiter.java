@@ -16,8 +16,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for free disk space after a full disk has stopped the member. During the wait, the daemon
- * keeps running and tells control socket clients why it is waiting.
+ * Waits for free disk space when a member cannot even run with a paused log, such as a new one. The
+ * daemon keeps running and tells control socket clients why it is waiting.
  */
 final class FreeDiskSpaceWaiter {
   private static final Logger log = LoggerFactory.getLogger(FreeDiskSpaceWaiter.class);
@@ -26,19 +26,11 @@ final class FreeDiskSpaceWaiter {
   private final Settings settings;
   private final FreeSpace space;
 
-  /**
-   * The free disk space that a member needs in order to restart after a full disk has stopped it.
-   * The value is 25% above the configured minimum, so that writing a few more Raft log entries does
-   * not stop the member again at once.
-   */
-  private final long restartThresholdBytes;
-
   private volatile String statusMessage = "";
 
   FreeDiskSpaceWaiter(Settings settings) {
     this.settings = settings;
     this.space = new FreeSpace(settings.node().log().directory(), settings.minFreeBytes());
-    this.restartThresholdBytes = space.minFreeBytes() + space.minFreeBytes() / 4;
   }
 
   boolean isFreeSpaceBelowConfiguredMinimum() {
@@ -54,7 +46,7 @@ final class FreeDiskSpaceWaiter {
    * been freed since the error.
    */
   boolean isFreeSpaceTooLowToRestart() {
-    return freeBytes() < restartThresholdBytes;
+    return freeBytes() < space.resumeBytes();
   }
 
   String waitingForSpaceMessage() {
@@ -69,9 +61,9 @@ final class FreeDiskSpaceWaiter {
     statusMessage =
         String.format(
             "Waiting for free disk space: %s. This member stays out of the cluster, and rejoins"
-                + " automatically when %d MiB are free.",
-            space.describeFreeAndRequiredSpace(bytes), restartThresholdBytes / (1024 * 1024) + 1);
-    return bytes < restartThresholdBytes;
+                + " automatically when %s are free.",
+            space.describeFreeAndRequiredSpace(bytes), space.describeResumeBytes());
+    return bytes < space.resumeBytes();
   }
 
   /**

@@ -231,6 +231,16 @@ public interface ReplicatedLog extends AutoCloseable {
   /** Returns the local member's Raft state. Never blocks. */
   LogStatus status();
 
+  /**
+   * Returns whether a full disk has paused the log. The member then has no quorum and cannot lead,
+   * but its replica and {@link #ask} keep working. The log resumes by itself. Never blocks.
+   *
+   * @hidden
+   */
+  default boolean isPaused() {
+    return false;
+  }
+
   /** Returns how far local reads can be trusted. Never blocks. */
   default ReplicaState replicaState() {
     LogStatus now = status();

@@ -57,6 +57,14 @@ public record MemberReadiness(SortedMap<String, Readiness> subjects) {
   public static final String CLUSTER = "cluster";
 
   /**
+   * The key in {@link #subjects} that is present while the member's replica differs from the
+   * majority's, or its disk is full.
+   *
+   * @hidden
+   */
+  public static final String REPLICA = "replica";
+
+  /**
    * @hidden
    */
   public MemberReadiness {

@@ -12,8 +12,10 @@ import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.warning.ClusterWarning;
 import io.ssyncd.node.warning.HaproxyWarning;
+import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.node.warning.WarningCatalogue;
 import io.ssyncd.node.warning.WarningField;
+import io.ssyncd.node.warning.WarningGroups;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -82,6 +84,16 @@ final class StatusHeadline {
   private static String describeNoQuorum(StatusResponse status) {
     if (status.members().isEmpty()) {
       return "This member is not participating in its cluster. The warnings below give the reason.";
+    }
+    if (status.toWarnings().stream().anyMatch(HostWarning.DISK_FULL::matches)) {
+      return "This member's disk is full, so it stores no changes. It keeps serving from its"
+          + " replica, and resumes when space is free.";
+    }
+    if (status.toWarnings().stream()
+        .map(WarningGroups::originalCodeOf)
+        .anyMatch(HostWarning.DISK_FULL.code()::equals)) {
+      return "This member replicates no changes. Another member's disk is full, so that member"
+          + " does not vote. The warnings below name it.";
     }
     if (status.toWarnings().stream().anyMatch(StatusHeadline::isOutside)) {
       return "This member replicates no changes. A member cannot vote yet, or its peers refuse it."

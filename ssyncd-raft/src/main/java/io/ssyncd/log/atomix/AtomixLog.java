@@ -457,6 +457,15 @@ public final class AtomixLog implements ReplicatedLog {
     return member == null ? NOT_STARTED : member.status();
   }
 
+  /**
+   * @hidden
+   */
+  @Override
+  public boolean isPaused() {
+    LocalRaftMember member = localMember;
+    return member != null && member.isPaused();
+  }
+
   @Override
   public ReplicaState replicaState() {
     LocalRaftMember member = localMember;
@@ -674,12 +683,15 @@ public final class AtomixLog implements ReplicatedLog {
     LogFiles files = new LogFiles(config);
     files.ensureWritableDirectory();
     BackupInstaller.discardInterruptedRestore(config.directory());
-    FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
-    requireFreeSpace(space);
+    boolean alone = config.pairing().filter(LogConfig.Pairing::alone).isPresent();
+    if (isEmpty() || alone) {
+      // Any other member needs no new file. It starts paused, and serves from its stored log.
+      requireFreeSpace(new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience()));
+    }
     VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
     try {
       long last = files.verifyAndRecoverLog(ledgers);
-      if (config.pairing().filter(LogConfig.Pairing::alone).isPresent()) {
+      if (alone) {
         ForceNewCluster.resetToSingleMemberCluster(config, last);
       }
       return openMember(

@@ -159,6 +159,7 @@ final class EmbeddedRaftServer {
             dependencies.lastContact(),
             guards.durability(),
             flushes);
+    protocol.rejectRequestsWhile(guards.space()::isPaused);
     context =
         new ServerContext(
             config.member(),
@@ -215,6 +216,7 @@ final class EmbeddedRaftServer {
             context,
             dependencies.serviceType().stateMachineAdapter(),
             space,
+            guards.space(),
             tuning.compactBytes(),
             catchUp::firstNeededIndex,
             appendNoOp,
@@ -296,13 +298,25 @@ final class EmbeddedRaftServer {
           started = true;
           recovery.start();
           elections.rollbacks.start();
-          if (elections.joinState.hasJoined()) {
-            context.transition(context.getCluster().getMember().getType());
-          }
+          guards.space().attach(context.getThreadContext(), this::takeUpOrLeaveRole);
           ticker.start();
-          refreshRoleLeaderAndTerm();
+          takeUpOrLeaveRole();
         },
         timeout);
+  }
+
+  /** A member has a Raft role once it has joined, unless its log is paused. */
+  private void takeUpOrLeaveRole() {
+    if (closed) {
+      return;
+    }
+    if (guards.space().isPaused()) {
+      context.transition(RaftServer.Role.INACTIVE);
+      context.setLeader(null);
+    } else if (elections.joinState.hasJoined()) {
+      context.transition(context.getCluster().getMember().getType());
+    }
+    refreshRoleLeaderAndTerm();
   }
 
   ClusterJoiner clusterJoiner() {
@@ -382,6 +396,10 @@ final class EmbeddedRaftServer {
    * LeadershipTransferRequester}.
    */
   CompletableFuture<Void> takeOverLeadership() {
+    String paused = guards.space().pauseReason();
+    if (paused != null) {
+      return CompletableFuture.failedFuture(new LogUnavailableException(paused));
+    }
     Duration allowance = guards.flushes().timers().operationAllowance();
     takeoverWindowEndNanos = System.nanoTime() + TAKEOVER_REQUEST_WINDOW.plus(allowance).toNanos();
     return context.getCluster().getMember().getType() == RaftMember.Type.ACTIVE
@@ -474,6 +492,9 @@ final class EmbeddedRaftServer {
 
   /** Returns the current role, leader and term. Must be called on the Raft thread. */
   private RaftRoleLeaderAndTerm readRoleLeaderAndTerm() {
+    if (guards.space().isPaused()) {
+      return new RaftRoleLeaderAndTerm(Role.CANDIDATE, null, context.getTerm());
+    }
     RaftMember leader = context.getLeader();
     String name = leader == null ? null : leader.memberId().id();
     return new RaftRoleLeaderAndTerm(

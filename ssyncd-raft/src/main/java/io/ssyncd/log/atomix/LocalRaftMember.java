@@ -133,7 +133,11 @@ final class LocalRaftMember {
     listenerThread = newSingleThreadScheduler("ssyncd-events-" + config.member());
     listenerNotifier =
         new LogListenerNotifier(
-            listener, listenerThread, config.member(), this::hasRecentLeaderContact);
+            listener,
+            listenerThread,
+            config.member(),
+            // A pause has its own message, and is no fault of the leader or the network.
+            leader -> isPaused() || hasRecentLeaderContact(leader));
     membership = new Membership(config);
     peers = new RaftPeerProber(config, transport, flushes, probeThread);
     directRequests = new MemberToMemberRpc(transport);
@@ -175,16 +179,16 @@ final class LocalRaftMember {
     cluster.addChecks(checks);
     checks.add(
         "record the first quorum", FirstStartCheck.recordWhen(() -> status().quorum(), config));
+    proposals.pipeline.start();
+    peers.start(tuning.probeInterval(), raftServer::takeOverLeadership);
+    cluster.changeClient.start();
+    raftServer.start(tuning.startTimeout());
     var unused =
         listenerThread.scheduleWithFixedDelay(
             checks::run,
             CHECK_INTERVAL.toMillis(),
             CHECK_INTERVAL.toMillis(),
             TimeUnit.MILLISECONDS);
-    proposals.pipeline.start();
-    peers.start(tuning.probeInterval(), raftServer::takeOverLeadership);
-    cluster.changeClient.start();
-    raftServer.start(tuning.startTimeout());
     // Respond to state requests during the recovery, or empty members would form a new cluster.
     cluster.bootstrap.start();
     raftServer.recovery.awaitRecovery();
@@ -203,7 +207,8 @@ final class LocalRaftMember {
 
   /** Submits a proposal or a read barrier, unless this member must commit nothing. */
   CompletableFuture<ProposalResponse.Success> submit(PendingOperation operation) {
-    String refusal = cluster.reasonNotToCommit();
+    String superseded = cluster.reasonNotToCommit();
+    String refusal = superseded != null ? superseded : logDisk.space.pauseReason();
     return refusal == null
         ? proposals.pipeline.submit(operation)
         : CompletableFuture.failedFuture(new LogUnavailableException(refusal));
@@ -273,6 +278,10 @@ final class LocalRaftMember {
                   + " each member named here."));
     }
     return all;
+  }
+
+  boolean isPaused() {
+    return logDisk.space.isPaused();
   }
 
   boolean isStopped() {

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
 /** Wires the components that make the log durable, and that watch its disk. Thread-safe. */
 final class LogDisk {
   final DurabilityTrackingLogWriter.LogWriteComponents writes;
-  private final DiskSpaceMonitor space;
+  final DiskSpaceMonitor space;
   private final SlowDiskWarning speed;
   private final LogSyncer.@Nullable FsyncTarget disk;
   private final ScheduledExecutorService syncThread;
@@ -37,7 +37,7 @@ final class LogDisk {
       FatalErrorHandler halt) {
     this.disk = disk;
     this.syncThread = syncThread;
-    space = new DiskSpaceMonitor(freeSpace, member::transferLeadership, halt);
+    space = new DiskSpaceMonitor(freeSpace, member::transferLeadership);
     speed = new SlowDiskWarning(freeSpace.directory(), member.flushes);
     AcknowledgedIndexRecorder ledger =
         new AcknowledgedIndexRecorder(disk, logEnd, ledgers.acks(), member.flushes);
@@ -46,7 +46,7 @@ final class LogDisk {
     DurabilityGate gate = new DurabilityGate(syncer, ledger);
     writes =
         new DurabilityTrackingLogWriter.LogWriteComponents(
-            logEnd, ledger, syncer, gate, member.flushes, member.counters, halt);
+            logEnd, ledger, syncer, gate, member.flushes, member.counters, space, halt);
   }
 
   /** Lets the pending syncs finish without waiting for them, because the disk may hang. */
@@ -62,7 +62,7 @@ final class LogDisk {
   }
 
   void addWarnings(List<LogWarning> all) {
-    space.lowSpaceWarning().ifPresent(text -> all.add(new LogWarning("disk-low", text)));
+    space.warning().ifPresent(all::add);
     speed.current().ifPresent(all::add);
   }
 }

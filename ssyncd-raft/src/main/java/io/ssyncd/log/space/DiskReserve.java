@@ -1,5 +1,6 @@
 package io.ssyncd.log.space;
 
+import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -119,12 +120,20 @@ public record DiskReserve(Path logDirectory) {
   }
 
   /**
-   * Java reports the cause only as text, which may be translated, so this also tests for free
-   * blocks and inodes. Neither test needs a file descriptor.
+   * Returns whether a write failed for lack of space. Java reports the cause only as text, which
+   * may be translated, so this also tests for free blocks.
    */
+  public boolean isOutOfSpace(IOException e) {
+    File directory = logDirectory.toFile();
+    // A directory that cannot be queried reports 0 for both sizes.
+    return !(e instanceof ClosedChannelException)
+        && (e.toString().matches("(?si).*(no space left|quota exceeded).*")
+            || (directory.getUsableSpace() < FILE_BYTES && directory.getTotalSpace() > 0));
+  }
+
+  /** Also tests for free inodes. No test needs a file descriptor. */
   private boolean isFull(IOException e) throws IOException {
-    if (e.toString().matches("(?si).*(no space left|quota exceeded).*")
-        || logDirectory.toFile().getUsableSpace() < FILE_BYTES) {
+    if (isOutOfSpace(e)) {
       return true;
     }
     synchronized (LOCK) {
@@ -140,12 +149,17 @@ public record DiskReserve(Path logDirectory) {
    */
   public void makeRoom(int bytes) throws IOException {
     if (count() > 0) {
-      Path trial = directory().resolve("trial");
-      try {
-        write(() -> Files.write(trial, new byte[bytes]));
-      } finally {
-        Files.deleteIfExists(trial);
-      }
+      writeTrialFile(bytes);
+    }
+  }
+
+  /** Proves that a new file of this size fits, by writing and deleting one. */
+  public void writeTrialFile(int bytes) throws IOException {
+    Path trial = logDirectory.resolve("trial");
+    try {
+      write(() -> Files.write(trial, new byte[bytes]));
+    } finally {
+      Files.deleteIfExists(trial);
     }
   }
 }

@@ -138,15 +138,25 @@ public final class DataDirectory implements AutoCloseable {
                 + ".",
             new FileSystemException(file.toString(), null, "locked"));
       }
-      channel.truncate(0);
-      byte[] pid = (ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII);
-      channel.write(ByteBuffer.wrap(pid), 0);
+      writePid(channel, file);
       return new DataDirectory(directory, channel, lock);
     } catch (IOException e) {
       OwnFiles.closeQuietly(channel);
       throw new LogRefusedException(
           "The data directory " + directory + " cannot be locked: " + e, e);
     }
+  }
+
+  /** Overwrites the file in place. A full disk must not keep the member from starting. */
+  private static void writePid(FileChannel channel, Path file) throws IOException {
+    byte[] pid = (ProcessHandle.current().pid() + "\n").getBytes(StandardCharsets.US_ASCII);
+    int written = 0;
+    try {
+      written = channel.write(ByteBuffer.wrap(pid), 0);
+    } catch (IOException e) {
+      log.warn("Cannot write this process's PID to {}: {}", file, e.getMessage());
+    }
+    channel.truncate(written);
   }
 
   private static @Nullable FileLock tryLock(FileChannel channel) throws IOException {

@@ -351,7 +351,13 @@ public final class HealthPart implements Health {
         // As the leader, this member sends no snapshot to a follower in need. This impact causes a
         // handover even without a VIP, but withdraws no proxy.
         subjects.put(
-            "replica", Readiness.notReplicating("the member's state differs from the majority's"));
+            MemberReadiness.REPLICA,
+            Readiness.notReplicating("the member's state differs from the majority's"));
+      }
+      if (context.raft().isPaused()) {
+        // The others must not choose this member as the leader, but its proxies still work.
+        subjects.put(
+            MemberReadiness.REPLICA, Readiness.notReplicating("the member's disk is full"));
       }
       if (context.maintenanceMode().isEnabled()) {
         subjects.put(

@@ -28,6 +28,7 @@ import io.ssyncd.node.replication.Replication;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.VipFlapDetector;
 import io.ssyncd.node.warning.ClusterWarning;
+import io.ssyncd.node.warning.HostWarning;
 import io.ssyncd.node.warning.RecordWarning;
 import io.ssyncd.node.warning.WarningField;
 import io.ssyncd.session.Feed;
@@ -255,7 +256,22 @@ record NodeStatusAssembler(
    * reached a leader and on which members are reachable.
    */
   private String describeMissingQuorum(LogStatus now, List<NodeStatus.MemberStatus> all) {
-    String waiting = describeVotersThatHaveNotJoined(all, cluster.members().faultReportsOfPeers());
+    if (context.raft().isPaused()) {
+      return "This member takes no part in the quorum, because its disk is full.";
+    }
+    Map<String, FaultReport> reports = cluster.members().faultReportsOfPeers();
+    List<String> full =
+        all.stream()
+            .filter(member -> member.voter() && member.reachable())
+            .map(NodeStatus.MemberStatus::name)
+            .filter(name -> reportsFault(reports, name, HostWarning.DISK_FULL.code()))
+            .toList();
+    if (!full.isEmpty()) {
+      return "No changes can be committed. The disk is full on "
+          + String.join(" and ", full)
+          + ", and such a member does not vote.";
+    }
+    String waiting = describeVotersThatHaveNotJoined(all, reports);
     if (waiting != null) {
       return waiting;
     }
@@ -296,8 +312,7 @@ record NodeStatusAssembler(
       }
       if (!member.reachable()) {
         unreachable.add(member.name());
-      } else if (reports.getOrDefault(member.name(), FaultReport.NONE).listed().stream()
-          .anyMatch(fault -> fault.code().equals(ClusterWarning.NOT_A_MEMBER.code()))) {
+      } else if (reportsFault(reports, member.name(), ClusterWarning.NOT_A_MEMBER.code())) {
         outside.add(member.name());
       } else {
         voting++;
@@ -313,6 +328,12 @@ record NodeStatusAssembler(
         + (unreachable.isEmpty()
             ? "Run ssyncdctl status on " + outside.get(0) + "."
             : "Start " + String.join(" and ", unreachable) + ".");
+  }
+
+  private static boolean reportsFault(
+      Map<String, FaultReport> reports, String member, String code) {
+    return reports.getOrDefault(member, FaultReport.NONE).listed().stream()
+        .anyMatch(fault -> fault.code().equals(code));
   }
 
   private void addWarningIfOnlyTwoVoters(List<Warning> warnings) {

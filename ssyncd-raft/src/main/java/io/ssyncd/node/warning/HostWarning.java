@@ -85,7 +85,7 @@ public enum HostWarning implements WarningType {
       "The disk of the Raft log is almost full",
       "Free up some space on the disk of the data directory.",
       "The disk of the Raft log has less than twice `cluster.min-free` of free space. Below"
-          + " `cluster.min-free`, the member hands over leadership and stops replicating.",
+          + " `cluster.min-free`, the member hands over leadership and pauses its Raft log.",
       "Free up some disk space. The message names the directory, its free space and the minimum."),
   DISK_SLOW(
       Severity.DEGRADED,
@@ -103,11 +103,12 @@ public enum HostWarning implements WarningType {
       WarningPrivacy.PUBLIC,
       "The disk of the Raft log is full",
       "Free up space on the data directory's disk. The member then resumes.",
-      "The member has stopped replicating or cannot start, because the disk of the Raft log has"
-          + " less than `cluster.min-free` of free space. The daemon waits for free space."
-          + " Meanwhile, `status` and `health` exit with code 2.",
-      "Free up the amount of disk space that the message names. The member then starts"
-          + " automatically."),
+      "The Raft log is paused, because its disk has less than `cluster.min-free` of free space or"
+          + " refused a write. The member neither votes nor stores changes, and works like one"
+          + " without a quorum. `status` and `health` exit with code 2.",
+      "Free up the amount of disk space that the message names. The member then resumes"
+          + " automatically. See [The disk is"
+          + " full](../operations/troubleshooting.md#the-disk-is-full)."),
   DATA_DIRECTORY_GONE(
       Severity.DEGRADED,
       WarningPrivacy.PRIVATE,

@@ -1,5 +1,6 @@
 package io.ssyncd.node.warning;
 
+import io.ssyncd.node.MemberReadiness;
 import io.ssyncd.node.Warning;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -149,6 +150,13 @@ public final class WarningGroups {
    */
   private static boolean isCauseOf(Warning cause, WarningType effectType, Warning effect) {
     boolean sameSubject = haveSameValueInField(WarningField.SUBJECT, cause, effect);
+    if (HostWarning.DISK_FULL.matches(cause)
+        && (effectType == ClusterWarning.NO_QUORUM
+            || (effectType == ClusterWarning.NOT_READY
+                && Set.of(MemberReadiness.REPLICA, MemberReadiness.CLUSTER)
+                    .contains(String.valueOf(WarningField.SUBJECT.valueIn(effect)))))) {
+      return true;
+    }
     if (effectType == ClusterWarning.NOT_READY) {
       return ClusterWarning.MEMBER_UNREACHABLE.matches(cause)
           || (sameSubject && canCauseNotReadyWarning(cause));

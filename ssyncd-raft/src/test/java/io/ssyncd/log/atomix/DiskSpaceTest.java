@@ -2,23 +2,29 @@ package io.ssyncd.log.atomix;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatExceptionOfType;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.InstanceOfAssertFactories.STRING;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogRefusedException;
-import io.ssyncd.log.Role;
+import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
+import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
@@ -27,6 +33,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
@@ -150,7 +157,7 @@ class DiskSpaceTest {
   }
 
   @Test
-  void leaderHandsOverAndHaltsWhenDiskFills() throws Exception {
+  void leaderHandsOverAndPausesUntilSpaceReturns() throws Exception {
     try (LogCluster cluster = cluster(8L * MIB).startAll()) {
       Node full = cluster.node("m1");
       full.log().transfer("m1").get(10, TimeUnit.SECONDS);
@@ -165,23 +172,118 @@ class DiskSpaceTest {
       full.propose("two");
 
       Path filler = fillDiskLeavingFree(6);
-      await().atMost(LogCluster.TIMEOUT).until(() -> full.listener().haltReason() != null);
-      assertThat(full.listener().haltReason())
-          .contains(mountPoint.toString())
-          .contains("cluster.min-free", "8 MiB")
-          .contains("free some disk space");
-      await().atMost(LogCluster.TIMEOUT).until(() -> full.log().status().role() == Role.INACTIVE);
+      awaitPause(full);
+      assertThat(full.log().warnings())
+          .singleElement()
+          .satisfies(warning -> assertThat(warning.code()).isEqualTo("disk-full"))
+          .extracting(LogWarning::text, STRING)
+          .contains(mountPoint.toString(), "cluster.min-free", "8 MiB", "when 10 MiB are free");
+      cluster.leader().propose("three");
+      assertThatThrownBy(() -> full.propose("refused")).hasMessageContaining("is paused");
+      assertThatThrownBy(() -> cluster.leader().log().transfer("m1").get(10, TimeUnit.SECONDS))
+          .hasMessageContaining("is paused");
+      assertThatThrownBy(() -> full.log().snapshot().get(10, TimeUnit.SECONDS))
+          .hasMessageContaining("is full");
+      assertThat(full.machine().entries()).containsExactly("one", "two");
+      assertRequestsWorkBothWays(full, cluster.node("m2"));
+
+      Files.delete(filler);
+      cluster.awaitConvergence();
+      assertThat(full.machine().entries()).containsExactly("one", "two", "three");
+      assertLeadsAgain(full);
+    }
+  }
+
+  private static void awaitPause(Node member) {
+    await()
+        .atMost(LogCluster.TIMEOUT)
+        .until(() -> member.log().isPaused() && member.log().status().leader() == null);
+    assertThat(member.log().status().quorum()).isFalse();
+  }
+
+  private static void assertRequestsWorkBothWays(Node one, Node other) {
+    for (Node member : List.of(one, other)) {
+      member.log().answer((from, request) -> CompletableFuture.completedFuture(request));
+    }
+    byte[] request = {42};
+    await()
+        .atMost(LogCluster.TIMEOUT)
+        .ignoreExceptions()
+        .untilAsserted(
+            () -> {
+              assertThat(one.log().ask(other.name(), request).get()).isEqualTo(request);
+              assertThat(other.log().ask(one.name(), request).get()).isEqualTo(request);
+              assertThat(one.log().members()).allMatch(LogMember::reachable);
+              assertThat(other.log().members()).allMatch(LogMember::reachable);
+            });
+  }
+
+  private static void assertLeadsAgain(Node member) throws Exception {
+    await().atMost(LogCluster.TIMEOUT).until(() -> member.log().status().quorum());
+    member.log().transfer(member.name()).get(10, TimeUnit.SECONDS);
+    member.propose("resumed");
+    assertThat(member.listener().haltReason()).isNull();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"tmpfs", "ext4"})
+  void memberStartsFromItsLogWithoutAFreeBlock(String disk) throws Exception {
+    if (disk.equals("ext4")) {
+      mountExt4();
+    }
+    try (LogCluster cluster = cluster(8L * MIB).startAll()) {
+      cluster.leader().propose("one");
+      cluster.awaitConvergence();
+      cluster.node("m1").log().snapshot().get(30, TimeUnit.SECONDS);
+      cluster.leader().propose("two");
+      cluster.awaitConvergence();
       cluster.kill("m1");
+      takeEveryBlock();
       cluster.leader().propose("three");
 
+      Node full = cluster.start("m1");
+      awaitPause(full);
+      assertThat(full.machine().entries()).containsExactly("one", "two");
+      assertRequestsWorkBothWays(full, cluster.node("m2"));
+
+      Files.delete(mountPoint.resolve("filler"));
+      cluster.awaitConvergence();
+      assertLeadsAgain(full);
+    }
+  }
+
+  /** Also takes the blocks that only root may use. */
+  private void takeEveryBlock() throws Exception {
+    assertThat(run("sh", "-c", "dd if=/dev/zero bs=4k >>$0/filler", mountPoint.toString()))
+        .isFalse();
+  }
+
+  @Test
+  void newMemberRefusesToStartOnAFullDisk() throws Exception {
+    fillDiskLeavingFree(6);
+    try (LogCluster cluster = cluster(8L * MIB)) {
       assertThatExceptionOfType(LogRefusedException.class)
           .isThrownBy(() -> cluster.start("m1"))
-          .withMessageContaining(mountPoint.toString())
-          .withMessageContainingAll("cluster.min-free", "8 MiB");
+          .withMessageContainingAll(mountPoint.toString(), "cluster.min-free", "8 MiB");
+    }
+  }
+
+  @Test
+  void pausedMemberCountsForNoQuorum() throws Exception {
+    try (LogCluster cluster = cluster(8L * MIB).startAll()) {
+      cluster.leader().propose("one");
+      Node full = cluster.node("m1");
+      Path filler = fillDiskLeavingFree(6);
+      awaitPause(full);
+      long term = full.log().status().term();
+      cluster.kill("m3");
+
+      assertThatThrownBy(() -> cluster.node("m2").propose("without a quorum"));
+      await().atMost(LogCluster.TIMEOUT).until(() -> !cluster.node("m2").log().status().quorum());
+      assertThat(full.log().status().term()).isEqualTo(term);
+
       Files.delete(filler);
-      Node again = cluster.start("m1");
-      cluster.awaitConvergence();
-      assertThat(again.machine().entries()).containsExactly("one", "two", "three");
+      assertLeadsAgain(full);
     }
   }
 
@@ -233,25 +335,67 @@ class DiskSpaceTest {
     }
   }
 
-  @Test
-  void suddenlyFullDiskHaltsMemberWithoutCrashingJvm() throws Exception {
+  /** Without a minimum, only the failed write can pause the log. */
+  @ParameterizedTest
+  @CsvSource({"m1, blocks", "m2, blocks", "m1, inodes", "m2, inodes"})
+  void appendWithoutSpacePausesAndLosesNothing(String leader, String lacking) throws Exception {
+    assertThat(run("mount", "-o", "remount,nr_inodes=100", mountPoint.toString())).isTrue();
     try (LogCluster cluster = cluster(0).startAll()) {
       Node full = cluster.node("m1");
+      cluster.leader().log().transfer(leader).get(10, TimeUnit.SECONDS);
       full.propose("one");
-      fillDiskLeavingFree(0);
-      byte[] large = new byte[100_000];
+      // A new cluster stores these files shortly after its first election.
+      for (String file : List.of("members", "first-start-checked")) {
+        await().atMost(LogCluster.TIMEOUT).until(() -> Files.exists(mountPoint.resolve(file)));
+      }
+      if (lacking.equals("blocks")) {
+        takeEveryBlock();
+      } else {
+        assertThat(run("sh", "-c", "cd $0; seq -f filler%g 100 | xargs touch", mountPoint + ""))
+            .isFalse();
+      }
+      List<String> committed = new ArrayList<>(List.of("one"));
+      while (!full.log().isPaused()) {
+        String entry = committed.size() + "x".repeat(100_000);
+        cluster.node("m2").propose(entry);
+        committed.add(entry);
+        assertThat(committed.size()).isLessThan(100);
+      }
+      awaitPause(full);
+      assertThat(full.log().warnings().get(0).text()).contains("No space left");
+      assertRequestsWorkBothWays(full, cluster.node("m3"));
+
+      assertThat(run("sh", "-c", "rm $0/filler*", mountPoint.toString())).isTrue();
+      assertLeadsAgain(full);
+      committed.add("resumed");
+      cluster.awaitConvergence();
+      cluster.kill("m1");
+      assertThat(cluster.start("m1").machine().entries().equals(committed)).isTrue();
+    }
+  }
+
+  @Test
+  void snapshotThatDoesNotFitIsPostponed() throws Exception {
+    try (LogCluster cluster = cluster(MIB).startAll()) {
+      Node member = cluster.node("m1");
+      for (int i = 0; i < 30; i++) {
+        cluster.leader().propose(i + "x".repeat(100_000));
+      }
+      cluster.awaitConvergence();
+      member.log().snapshot().get(30, TimeUnit.SECONDS);
+      cluster.leader().propose("after the snapshot");
+      cluster.awaitConvergence();
+      Path filler = fillDiskLeavingFree(2);
+
+      assertThatThrownBy(() -> member.log().snapshot().get(30, TimeUnit.SECONDS))
+          .hasMessageContaining("is full");
+
+      Files.delete(filler);
       await()
           .atMost(LogCluster.TIMEOUT)
-          .until(
-              () -> {
-                cluster.node("m2").log().propose(large).get(10, TimeUnit.SECONDS);
-                return full.listener().haltReason() != null;
-              });
-      assertThat(full.listener().haltReason()).contains("cannot write", "No space left");
-      Files.delete(mountPoint.resolve("filler"));
-      cluster.kill("m1");
-      cluster.start("m1");
-      cluster.awaitConvergence();
+          .ignoreExceptions()
+          .untilAsserted(() -> member.log().snapshot().get(30, TimeUnit.SECONDS));
+      assertLeadsAgain(member);
     }
   }
 }

@@ -250,7 +250,7 @@ class InterruptedSnapshotTest {
   }
 
   @Test
-  void fullDiskDuringSnapshotHaltsMemberWithoutDataLoss() throws Exception {
+  void fullDiskDuringSnapshotFailsOnlyTheSnapshot() throws Exception {
     Path where = directory.resolve("full");
     PausingStateMachine machine = new PausingStateMachine();
     machine.fails = true;
@@ -260,11 +260,15 @@ class InterruptedSnapshotTest {
     try {
       log.start(machine, listener);
       proposeLargeEntries(log);
-      var unused = log.snapshot();
+      Future<Void> taken = log.snapshot();
       machine.pastStart.countDown();
       machine.pastHalf.countDown();
-      await().atMost(LogCluster.TIMEOUT).until(() -> listener.haltReason() != null);
-      assertThat(listener.haltReason()).contains("snapshot").contains("No space left");
+      assertThat(taken)
+          .failsWithin(LogCluster.TIMEOUT)
+          .withThrowableThat()
+          .withMessageContaining("is full");
+      assertThat(listener.haltReason()).isNull();
+      assertThat(where.toFile().list()).noneMatch(name -> name.contains(".snapshot"));
     } finally {
       log.abort();
     }

@@ -56,6 +56,7 @@ import io.ssyncd.log.atomix.server.ServerContext;
 import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.AcknowledgedIndexRecorder;
+import io.ssyncd.log.atomix.storage.DiskSpaceMonitor;
 import io.ssyncd.log.atomix.storage.DurabilityGate;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
@@ -192,6 +193,8 @@ public final class StandaloneRaftServer implements AutoCloseable {
             lastContact,
             durability,
             flushes);
+    FreeSpace space = new FreeSpace(directory, AtomixTuning.DEFAULT_MIN_FREE_BYTES);
+    DiskSpaceMonitor monitor = new DiskSpaceMonitor(space, () -> {});
     storage = files.buildStorage(AtomixLogTest.SMALL.segmentBytes());
     type =
         new StateMachineServiceType(
@@ -209,10 +212,9 @@ public final class StandaloneRaftServer implements AutoCloseable {
                 "bare-%d", 1, LoggerFactory.getLogger(StandaloneRaftServer.class)),
             ledgers.votes(),
             new DurabilityTrackingLogWriter.LogWriteComponents(
-                end, ledger, syncer, durability, flushes, counters, halt));
+                end, ledger, syncer, durability, flushes, counters, monitor, halt));
     context.setElectionTimeout(election);
     guards.pausePreVotesWhile(context::isAwaitingSlowVotes);
-    FreeSpace space = new FreeSpace(directory, AtomixTuning.DEFAULT_MIN_FREE_BYTES);
     guards.setCatchUp(
         new FollowerCatchUp(context, protocol(), lastContact, counters, space),
         new SnapshotReceiver(context, space));
@@ -228,6 +230,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
             context,
             type.stateMachineAdapter(),
             space,
+            monitor,
             Long.MAX_VALUE,
             () -> Long.MAX_VALUE,
             CompletableFuture::new,

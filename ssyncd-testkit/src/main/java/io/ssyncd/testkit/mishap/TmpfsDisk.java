@@ -9,13 +9,13 @@ import java.time.Duration;
 import java.util.List;
 
 /** A tmpfs that can be filled without affecting the rest of the machine. */
-final class TmpfsDisk implements AutoCloseable {
+public final class TmpfsDisk implements AutoCloseable {
   private static final long SLACK_BYTES = 64 * 1024;
 
   private final Path path;
   private final long bytes;
 
-  TmpfsDisk(Path path, long bytes) throws IOException {
+  public TmpfsDisk(Path path, long bytes) throws IOException {
     this.path = Files.createDirectories(path);
     this.bytes = bytes;
     ExternalCommand.run(
@@ -32,7 +32,7 @@ final class TmpfsDisk implements AutoCloseable {
    * Fills the file system completely. The file system is shrunk first, so that little data has to
    * be written.
    */
-  void useUpAllFreeSpace() throws IOException, InterruptedException {
+  public void useUpAllFreeSpace() throws IOException, InterruptedException {
     FileStore store = Files.getFileStore(path);
     // Retry the resize, because it fails if the daemon has written more data since the used space
     // was read.
@@ -52,7 +52,7 @@ final class TmpfsDisk implements AutoCloseable {
    * Makes free space available again after {@link #useUpAllFreeSpace}, by restoring the original
    * size and deleting the filler file.
    */
-  void restoreFreeSpace() throws IOException {
+  public void restoreFreeSpace() throws IOException {
     resize(bytes).assertSuccess();
     Files.deleteIfExists(fillerFile());
   }

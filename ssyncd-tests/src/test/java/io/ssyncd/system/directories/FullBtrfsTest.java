@@ -68,7 +68,7 @@ class FullBtrfsTest {
       fillDisk();
       cluster.start();
       replicateSessions(cluster, 4);
-      assertThat(full.readDaemonLog()).doesNotContain("will stop because", "halted");
+      assertThat(full.readDaemonLog()).doesNotContain("log is paused", "halted");
     } finally {
       shell("umount -l disk");
     }

@@ -166,7 +166,7 @@ class HostResourcesTest {
       full.start();
       cluster.awaitLeader();
       cluster.awaitReplicatedStateConvergence();
-      assertThat(full.readDaemonLog()).doesNotContain("will stop because", "Cannot load", "halted");
+      assertThat(full.readDaemonLog()).doesNotContain("log is paused", "Cannot load", "halted");
 
       shell("rm disk/uploads/huge uploads/file*");
       cluster.awaitThat("a running directory", () -> !full.hasWarning("directory-full"));

@@ -164,6 +164,11 @@ final class DamageCluster implements AutoCloseable {
       return process.readLog().substring(earlierLogLength);
     }
 
+    boolean isPaused() {
+      String text = readLog();
+      return text.lastIndexOf("The Raft log is paused") > text.lastIndexOf("The Raft log resumes");
+    }
+
     void readRecords() throws IOException {
       for (String line : records.readNewLines()) {
         String[] parts = line.split(" ", 2);
@@ -327,6 +332,11 @@ final class DamageCluster implements AutoCloseable {
     awaitExit(some);
   }
 
+  /** A full disk pauses the log, unless it halts the member or keeps it from starting. */
+  void awaitPauseOrExit(List<Member> some) throws Exception {
+    await("the pause of " + some, () -> runsOf(some).stream().allMatch(Run::isPaused));
+  }
+
   void awaitExit(List<Member> some) throws Exception {
     await("the exit of " + some, () -> runsOf(some).isEmpty());
   }
@@ -386,13 +396,13 @@ final class DamageCluster implements AutoCloseable {
         () -> runsOf(members).stream().allMatch(run -> names.equals(Set.copyOf(run.voters))));
   }
 
-  /** Waits until each running member has served new calls, or has halted for a good reason. */
+  /** Waits until each running member has served new calls, has halted, or has a full disk. */
   void awaitProgress() throws Exception {
     long now = System.nanoTime();
     runsOf(members).forEach(run -> send(run, "wake"));
     await(
         "progress on " + running(),
-        () -> runsOf(members).stream().allMatch(run -> run.progress > now));
+        () -> runsOf(members).stream().allMatch(run -> run.member.diskFull || run.progress > now));
   }
 
   /** Returns just after one of these members has acknowledged a write or granted a lease. */

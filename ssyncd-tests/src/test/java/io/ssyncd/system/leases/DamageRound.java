@@ -165,7 +165,7 @@ final class DamageRound {
     }
   }
 
-  /** The only repair is to free the space and start the member again. */
+  /** The only repair is to free the space, and to start the members that have halted. */
   private void fillDisks(List<Member> victims) throws Exception {
     for (Member victim : victims) {
       cluster.note("fill the disk of " + victim);
@@ -173,19 +173,21 @@ final class DamageRound {
       victim.disk.fill();
     }
     if (random.nextBoolean()) {
-      fillSegment();
+      cluster.note("fill a segment");
+      cluster.execute(draw(without(cluster.running(), victims), 1), "fill-segment");
     }
-    cluster.awaitExit(victims);
+    cluster.awaitPauseOrExit(victims);
     if (random.nextInt(3) == 0) {
+      cluster.kill(victims);
       cluster.start(victims);
-      cluster.awaitExit(victims);
+      cluster.awaitPauseOrExit(victims);
     }
     cluster.awaitProgress();
     for (Member victim : victims) {
       victim.disk.free();
       victim.diskFull = false;
     }
-    startAndAwaitProgress(victims);
+    startAndAwaitProgress(without(victims, cluster.running()));
   }
 
   /** A power cut on either side, or a newer snapshot, may interrupt the transfer. */

@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.ControlSocketClient;
 import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.TestClusterMember;
@@ -52,19 +53,23 @@ class FullDiskTest {
       assumeTrue(
           run("mount", "-t", "tmpfs", "-o", "size=" + DISK_MIB + "m", "tmpfs", data.toString()),
           "NOT TESTED: a full disk, for a small file system cannot be mounted without root");
-      cluster.start().awaitLeader();
+      // A new member has no log from which it could serve.
+      Path early = fillUntilFreeSpaceIs(BOUND_MIB / 2);
+      cluster.start().awaitThat("a wait for space", () -> member.hasWarning("disk-full"));
+      Files.delete(early);
+      cluster.awaitLeader();
 
       fillUntilFreeSpaceIs(BOUND_MIB * 3 / 2);
       cluster.awaitThat("a warning", () -> member.runCtl("status").stdout().contains("disk-low"));
 
       Path filler = fillUntilFreeSpaceIs(BOUND_MIB / 2);
-      cluster.awaitThat("a node that has stopped", () -> member.hasWarning("disk-full"));
+      cluster.awaitThat("a paused log", () -> member.hasWarning("disk-full"));
       assertReportsDiskFull(member);
 
       // A daemon that starts while the disk is full must report the same condition.
       assertThat(member.stop()).isEqualTo(EXIT_SIGTERM);
       member.start();
-      cluster.awaitThat("a node that does not start", () -> member.hasWarning("disk-full"));
+      cluster.awaitThat("a paused start", () -> member.hasWarning("disk-full"));
       assertReportsDiskFull(member);
 
       Files.delete(filler);
@@ -73,10 +78,54 @@ class FullDiskTest {
 
       // Fill the disk again, to check that the same process can pause and recover a second time.
       filler = fillUntilFreeSpaceIs(BOUND_MIB / 2);
-      cluster.awaitThat("a node that has stopped again", () -> member.hasWarning("disk-full"));
+      cluster.awaitThat("a second pause", () -> member.hasWarning("disk-full"));
       Files.delete(filler);
       cluster.awaitLeader();
     }
+  }
+
+  /** On btrfs even an overwrite needs space, so the member may have to restart in its daemon. */
+  @Test
+  void memberServesFromAFullBtrfs() throws Exception {
+    ClusterSpec spec = ClusterSpec.inDirectory(dir).setMemberNames("lb1");
+    try (DaemonCluster cluster =
+        spec.addConfigLine("cluster.min-free = " + BOUND_MIB + " MiB").build()) {
+      TestClusterMember member = cluster.members().get(0);
+      data = Files.createDirectories(member.dataDirectory());
+      String mount = "truncate -s 256M $0.img && mkfs.btrfs -q $0.img && mount -o loop $0.img $0";
+      assumeTrue(
+          run("sh", "-c", mount, data.toString()),
+          "NOT TESTED: a full btrfs, because none can be mounted");
+      cluster.start().awaitLeader();
+
+      // Each request appends an entry, so a write can fail before the periodic check runs.
+      String fill =
+          "f=$0/filler; : >$f; for n in 64M 8M 1M 64K 4K; do"
+              + " while fallocate -o $(stat -c %s $f) -l $n $f; do :; done; done 2>/dev/null";
+      Process filler = new ProcessBuilder("sh", "-c", fill, data.toString()).start();
+      while (filler.isAlive()) {
+        try {
+          var unused =
+              member.sendRequest(ControlSocketClient.newRequest("clear").put("kind", "haproxy"));
+        } catch (IOException restarting) {
+          assertThat(member.isAlive()).isTrue();
+        }
+      }
+      awaitPausedLog(cluster, member);
+
+      member.kill();
+      member.start();
+      awaitPausedLog(cluster, member);
+
+      Files.delete(data.resolve("filler"));
+      assertThat(run("sync", "-f", data.toString())).isTrue();
+      cluster.awaitLeader();
+    }
+  }
+
+  private static void awaitPausedLog(DaemonCluster cluster, TestClusterMember member) {
+    cluster.awaitThat(
+        "a paused log", () -> member.runCtl("status").stdout().contains("member's disk is full"));
   }
 
   private void assertReportsDiskFull(TestClusterMember member) {
@@ -84,10 +133,10 @@ class FullDiskTest {
     ExternalCommand.ExitCodeAndOutput status = member.runCtl("status");
     assertThat(status.exitCode()).isEqualTo(NO_QUORUM);
     assertThat(status.stdout().replaceAll("\\s+", " "))
-        .contains("is not participating in its cluster")
+        .contains("This member's disk is full")
         .contains("the disk of " + data)
         .contains("(cluster.min-free) is " + BOUND_MIB + " MiB")
-        .contains("rejoins automatically");
+        .contains("resumes automatically");
   }
 
   private Path fillUntilFreeSpaceIs(int mebibytes) throws IOException {

@@ -79,7 +79,7 @@ final class ClusterSection {
       SETTINGS.add(
           ConfigSection.size("min-free", AtomixTuning.DEFAULT_MIN_FREE_BYTES, 1L << 20, 1L << 40),
           "Sets the minimum free space on the file system of data-dir. If less space is free, the"
-              + " member gives up leadership and stops replicating until space is freed. If less"
+              + " member gives up leadership and pauses its Raft log until space is freed. If less"
               + " than twice this amount is free, ssyncdctl status shows a warning, and the member"
               + " fetches no contents of file sets.");
   private static final Setting<Optional<LogConfig.MemberAddress>> LISTEN =

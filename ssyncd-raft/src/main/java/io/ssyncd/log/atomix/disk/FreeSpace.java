@@ -8,10 +8,10 @@ import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 
 /**
- * Compares the free space on the log's disk with the required minimum. A member must stop before
- * the disk is full, because a leader with a full disk hangs without giving up leadership.
+ * Compares the free space on the log's disk with the required minimum. The log pauses before the
+ * disk is full, so that a leader can still hand over.
  *
- * @param minFreeBytes the free space below which a member stops or refuses to start
+ * @param minFreeBytes the free space below which the log pauses
  * @param audience the readers of the description
  */
 public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
@@ -25,7 +25,7 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
     ENOUGH,
     /** The free space outside the reserve is below twice the minimum, which raises a warning. */
     LOW,
-    /** The free space is below the minimum, so the member must stop. */
+    /** The free space is below the minimum, so the log must pause. */
     BELOW_MINIMUM
   }
 
@@ -35,6 +35,15 @@ public record FreeSpace(Path directory, long minFreeBytes, Audience audience) {
    * @param freeBytes the free space available to this user, plus the {@link DiskReserve}
    */
   public record Measurement(FreeSpaceLevel level, long freeBytes) {}
+
+  /** Returns the free space at which a paused log resumes. The margin keeps it from flapping. */
+  public long resumeBytes() {
+    return minFreeBytes + minFreeBytes / 4;
+  }
+
+  public String describeResumeBytes() {
+    return (resumeBytes() + MIB - 1) / MIB + " MiB";
+  }
 
   /** Returns whether the level is {@code ENOUGH}, with one system call. False after an error. */
   public boolean isEnough() {

@@ -50,7 +50,7 @@ public final class SegmentStore implements Closeable {
   private final ByteBuffer buffer;
   private final ByteBuffer zeros = ByteBuffer.allocateDirect(SCAN_BYTES);
 
-  /** The segments by their first index. They have no gaps, and only the first can be empty. */
+  /** The segments by their first index. They have no gaps, and only the newest can be empty. */
   private final NavigableMap<Long, Segment> segments = new TreeMap<>();
 
   private volatile long firstIndex;
@@ -66,6 +66,12 @@ public final class SegmentStore implements Closeable {
 
   /** The segment with this entry gets no further ones. */
   private long sealedIndex;
+
+  /**
+   * Whether the next segment's file may exist although its creation failed. A sync takes that file
+   * for the end of the log, so no entry may go into the current segment any more.
+   */
+  private boolean creationPending;
 
   private record Segment(
       Path path,
@@ -137,13 +143,17 @@ public final class SegmentStore implements Closeable {
 
   private void createSegment(long number) throws IOException {
     Path path = SegmentFiles.segmentPath(directory, prefix, number);
-    reserve.write(() -> OwnFiles.create(path)).close();
+    creationPending = true;
+    // The file stays after a failure and is reused, because a sync may already have it open.
+    try (FileChannel file = reserve.write(() -> OwnFiles.create(path))) {
+      reserve.writeFully(file, zeros.clear().limit(1), segmentBytes - 1);
+      reserve.writeFully(file, SegmentFile.header(number, lastIndex + 1, segmentBytes), 0);
+    }
     FileChannel channel = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE);
     segments.put(
         lastIndex + 1,
         new Segment(path, number, lastIndex + 1, segmentBytes, channel, new ArrayList<>()));
-    write(zeros.clear().limit(1), segmentBytes - 1);
-    write(SegmentFile.header(number, lastIndex + 1, segmentBytes), 0);
+    creationPending = false;
     endOffset = SegmentFile.HEADER_BYTES;
     zeroedTo = endOffset;
   }
@@ -189,6 +199,11 @@ public final class SegmentStore implements Closeable {
 
   // ---- Writing ----
 
+  /**
+   * Appends an entry.
+   *
+   * @throws DiskFullException if there is no space for the entry
+   */
   public void append(ByteBuffer payload) throws IOException {
     buffer
         .clear()
@@ -196,16 +211,12 @@ public final class SegmentStore implements Closeable {
         .putInt(SegmentFile.checksum(payload))
         .put(payload)
         .flip();
-    int bytesWithEndMarker = buffer.limit() + SegmentFile.ENTRY_HEADER_BYTES;
+    try {
+      allocate(buffer.limit() + SegmentFile.ENTRY_HEADER_BYTES);
+    } catch (IOException e) {
+      throw reserve.isOutOfSpace(e) ? new DiskFullException(e) : e;
+    }
     Segment segment = newest();
-    if (endOffset + bytesWithEndMarker > segment.capacity
-        || Math.max(damagedIndex, sealedIndex) >= segment.firstIndex) {
-      createSegment(segment.number + 1);
-      segment = newest();
-    }
-    if (endOffset + bytesWithEndMarker > zeroedTo) {
-      writeZerosUpTo(Math.min(endOffset + ZEROS_AHEAD_BYTES, segment.capacity));
-    }
     write(buffer, endOffset);
     long index = lastIndex + 1;
     if ((index - segment.firstIndex) % SegmentFile.OFFSET_INTERVAL == 0) {
@@ -213,6 +224,19 @@ public final class SegmentStore implements Closeable {
     }
     endOffset += buffer.limit();
     lastIndex = index;
+  }
+
+  /** Allocates the blocks for an entry and the end marker. Can be repeated after a failure. */
+  private void allocate(int bytes) throws IOException {
+    Segment segment = newest();
+    if (creationPending
+        || endOffset + bytes > segment.capacity
+        || Math.max(damagedIndex, sealedIndex) >= segment.firstIndex) {
+      createSegment(segment.number + 1);
+    }
+    if (endOffset + bytes > zeroedTo) {
+      writeZerosUpTo(Math.min(endOffset + ZEROS_AHEAD_BYTES, newest().capacity));
+    }
   }
 
   /**
@@ -301,6 +325,7 @@ public final class SegmentStore implements Closeable {
   /** Deletes the newest segment first, so that a crash leaves no gap. */
   private void deleteSegmentsAfter(long number) throws IOException {
     truncations++;
+    creationPending = false;
     while (!segments.isEmpty() && newest().number > number) {
       newest().channel.close();
       segments.remove(segments.lastKey());

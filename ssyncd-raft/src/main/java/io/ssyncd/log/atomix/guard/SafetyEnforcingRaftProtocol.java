@@ -88,6 +88,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   private volatile @Nullable ElectionEligibility eligibility;
   private volatile @Nullable FollowerCatchUp catchUp;
   private volatile @Nullable SnapshotReceiver snapshotReceiver;
+  private volatile BooleanSupplier logPaused = () -> false;
   private volatile BooleanSupplier preVotesPaused = () -> false;
   private volatile Function<String, CompletableFuture<Void>> rollbackCheck =
       voter -> CompletableFuture.completedFuture(null);
@@ -124,6 +125,11 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   /** Makes this member request no pre-votes while the condition holds on the Raft thread. */
   public void pausePreVotesWhile(BooleanSupplier condition) {
     preVotesPaused = condition;
+  }
+
+  /** Makes this member reject the requests of leaders and candidates while the condition holds. */
+  public void rejectRequestsWhile(BooleanSupplier condition) {
+    logPaused = condition;
   }
 
   /** Sets the exchange by which a candidate and a voter learn that either was rolled back. */
@@ -313,9 +319,9 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   public void registerAppendHandler(
       Function<AppendRequest, CompletableFuture<AppendResponse>> handler) {
     super.registerInstallHandler(
-        rejectRequestsUntilClusterJoined(chunk -> receiveSnapshotChunk(chunk, handler)));
+        rejectUnlessParticipating(chunk -> receiveSnapshotChunk(chunk, handler)));
     super.registerAppendHandler(
-        rejectRequestsUntilClusterJoined(
+        rejectUnlessParticipating(
             request ->
                 FollowerLogGapDetector.append(
                         requireElectionEligibility().context, request, handler)
@@ -326,9 +332,13 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
                     .thenCompose(raftResponse -> processAppendResponse(request, raftResponse))));
   }
 
-  private <Q, A> Function<Q, CompletableFuture<A>> rejectRequestsUntilClusterJoined(
+  private <Q, A> Function<Q, CompletableFuture<A>> rejectUnlessParticipating(
       Function<Q, CompletableFuture<A>> handler) {
     return request -> {
+      if (logPaused.getAsBoolean()) {
+        return CompletableFuture.failedFuture(
+            new IllegalStateException("this member's disk is full"));
+      }
       // The eligibility field is null early in startup, when the port already accepts requests but
       // the Raft log is not open yet. Treat that state as not joined.
       ElectionEligibility currentEligibility = eligibility;
@@ -343,7 +353,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   public void registerConfigureHandler(
       Function<ConfigureRequest, CompletableFuture<ConfigureResponse>> handler) {
     super.registerConfigureHandler(
-        rejectRequestsUntilClusterJoined(
+        rejectUnlessParticipating(
             request ->
                 requireElectionEligibility()
                     .stepDownForNewLeader(request.term())
@@ -363,7 +373,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   @Override
   public void registerPollHandler(Function<PollRequest, CompletableFuture<PollResponse>> handler) {
     super.registerPollHandler(
-        rejectRequestsUntilClusterJoined(
+        rejectUnlessParticipating(
             request ->
                 requireElectionEligibility()
                     .rejectPreVoteIfLeaderIsAlive()
@@ -388,7 +398,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   @Override
   public void registerVoteHandler(Function<VoteRequest, CompletableFuture<VoteResponse>> handler) {
     super.registerVoteHandler(
-        rejectRequestsUntilClusterJoined(
+        rejectUnlessParticipating(
             request ->
                 requireElectionEligibility()
                     .mayVoteFor(new LastLogPosition(request.lastLogTerm(), request.lastLogIndex()))
@@ -404,7 +414,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
   public void registerTransferHandler(
       Function<TransferRequest, CompletableFuture<TransferResponse>> handler) {
     super.registerTransferHandler(
-        rejectRequestsUntilClusterJoined(
+        rejectUnlessParticipating(
             request ->
                 stepDownFor(request.member())
                     .thenCompose(
@@ -556,7 +566,7 @@ public final class SafetyEnforcingRaftProtocol extends RaftServerCommunicator {
         rejectDuringTransfer(handler, CommandResponse::builder);
     local.command = guarded;
     super.registerCommandHandler(
-        rejectRequestsUntilClusterJoined(
+        rejectUnlessParticipating(
             request -> expediteFollowerProposal(request, guarded.apply(request))));
   }
 

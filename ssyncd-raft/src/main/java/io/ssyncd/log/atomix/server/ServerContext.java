@@ -24,6 +24,7 @@ import io.ssyncd.log.atomix.guard.AtomixLeaderInternals;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.atomix.storage.ChecksummedRaftConfigurationStore;
 import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
+import io.ssyncd.log.atomix.storage.DiskSpaceMonitor;
 import io.ssyncd.log.atomix.storage.DurabilityGate;
 import io.ssyncd.log.atomix.storage.DurabilityTrackingLogWriter;
 import io.ssyncd.log.atomix.storage.EntryApplier;
@@ -54,6 +55,7 @@ public final class ServerContext extends RaftContext {
   private final VoteLedger votes;
   private final FatalErrorHandler halt;
   private final FlushMonitor flushes;
+  private final DiskSpaceMonitor space;
   private final DurabilityGate durability;
   private final EntryApplier applier;
   private final RaftSessionRegistry clientSessions = new ClientSessions();
@@ -87,6 +89,7 @@ public final class ServerContext extends RaftContext {
     this.votes = votes;
     this.halt = guards.fatalErrorHandler();
     this.flushes = guards.flushes();
+    this.space = guards.space();
     this.durability = guards.durability();
     // The superclass has opened the same files with Atomix's journal.
     super.getLog().close();
@@ -148,6 +151,12 @@ public final class ServerContext extends RaftContext {
    */
   public void setLeaderLostListener(Runnable listener) {
     leaderLostListener = listener;
+  }
+
+  /** Keeps a timer or a late response from giving a paused member a role. */
+  @Override
+  public void transition(RaftServer.Role role) {
+    super.transition(space.isPaused() ? RaftServer.Role.INACTIVE : role);
   }
 
   @Override

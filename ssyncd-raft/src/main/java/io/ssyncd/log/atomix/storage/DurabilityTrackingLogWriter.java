@@ -10,6 +10,7 @@ import io.ssyncd.log.atomix.base.FlushMonitor;
 import io.ssyncd.log.atomix.base.RaftLogEventCounters;
 import io.ssyncd.log.atomix.codec.CommitCodec;
 import io.ssyncd.log.atomix.codec.RaftKryoRegistrations;
+import io.ssyncd.log.atomix.disk.DiskFullException;
 import io.ssyncd.log.atomix.disk.SegmentStore;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -35,6 +36,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
   private final AcknowledgedIndexRecorder ledger;
   private final LogSyncer syncer;
   private final RaftLogEventCounters counters;
+  private final DiskSpaceMonitor space;
   private final FatalErrorHandler halt;
   private @Nullable Observer observer;
   private @Nullable Indexed<RaftLogEntry> lastEntry;
@@ -62,6 +64,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
       DurabilityGate durability,
       FlushMonitor flushes,
       RaftLogEventCounters counters,
+      DiskSpaceMonitor space,
       FatalErrorHandler fatalErrorHandler) {}
 
   /**
@@ -78,11 +81,14 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     this.ledger = guards.ackRecorder;
     this.syncer = guards.syncer;
     this.counters = guards.counters;
+    this.space = guards.space;
     this.halt = guards.fatalErrorHandler;
     if (segments.eraseStaleBytes()) {
       ledger.sync();
     }
-    segments.evictUnusedPages();
+    if (!space.isPaused()) {
+      segments.evictUnusedPages();
+    }
     readLastEntry();
   }
 
@@ -98,13 +104,24 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     halt.throwIfHalted();
     try {
       step.run();
+    } catch (DiskFullException e) {
+      space.onAppendRefused(e);
+      throw refusal();
     } catch (IOException e) {
       throw halt.halt("cannot write to the Raft log: " + e, e);
     }
   }
 
+  /** Atomix then rejects the append request, or fails the command. */
+  private StorageException refusal() {
+    return new StorageException.OutOfDiskSpace(String.valueOf(space.pauseReason()));
+  }
+
   @Override
   public <T extends RaftLogEntry> Indexed<T> append(T entry) {
+    if (space.isPaused()) {
+      throw refusal();
+    }
     byte[] ordinary = CommitCodec.encodeForLog(entry);
     try {
       if (ordinary != null && ordinary.length <= encoded.capacity()) {

@@ -56,6 +56,9 @@ public final class SnapshotTaker {
 
   private static final long SCRUB_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(15);
 
+  /** Paces the attempts under a quota, which the reported free space does not show. */
+  private static final long RETRY_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
+
   /** The maximum time for which shutdown waits for a snapshot that is being written. */
   private static final long STOP_TIMEOUT_SECONDS = 10;
 
@@ -72,6 +75,7 @@ public final class SnapshotTaker {
   private final CrashSafeSnapshotStore store;
   private final StateMachineAdapter replica;
   private final FreeSpace space;
+  private final DiskSpaceMonitor disk;
   private final long thresholdBytes;
   private final long segmentBytes;
   private final LongSupplier firstIndexNeededByFollowers;
@@ -95,6 +99,11 @@ public final class SnapshotTaker {
 
   /** The applied index at which the state was too large for a snapshot, or 0. */
   private long tooLargeIndex;
+
+  /** After a snapshot that filled the disk, the free space that the next attempt waits for. */
+  private long awaitedFreeBytes;
+
+  private long retryNanos;
 
   private boolean compactAfterSnapshot;
   private long requestNanos;
@@ -124,6 +133,7 @@ public final class SnapshotTaker {
       RaftContext context,
       StateMachineAdapter replica,
       FreeSpace space,
+      DiskSpaceMonitor disk,
       long thresholdBytes,
       LongSupplier firstIndexNeededByFollowers,
       Supplier<CompletableFuture<?>> appendNoOp,
@@ -133,6 +143,7 @@ public final class SnapshotTaker {
     this.store = CrashSafeSnapshotStore.of(context);
     this.replica = replica;
     this.space = space;
+    this.disk = disk;
     this.thresholdBytes = thresholdBytes;
     this.segmentBytes = context.getStorage().maxLogSegmentSize();
     this.firstIndexNeededByFollowers = firstIndexNeededByFollowers;
@@ -145,8 +156,8 @@ public final class SnapshotTaker {
    * Requests a snapshot regardless of the log's size.
    *
    * @return completes when a snapshot started after this call is saved and the log is compacted;
-   *     fails with {@link LogUnavailableException} if the log closes first or the state is too
-   *     large
+   *     fails with {@link LogUnavailableException} if the log closes first, the state is too large
+   *     or the disk is full
    */
   public CompletableFuture<Void> requestSnapshot() {
     return request(this::enqueue);
@@ -220,6 +231,12 @@ public final class SnapshotTaker {
       return;
     }
     removeCurrentWaiters().forEach(done -> done.complete(null));
+    if (lacksSpace(nowNanos)) {
+      String why = "no snapshot was taken, because the disk of " + space.directory() + " is full";
+      nextWaiters.forEach(done -> done.completeExceptionally(new LogUnavailableException(why)));
+      nextWaiters.clear();
+      return;
+    }
     advanceErasures();
     if (!nextWaiters.isEmpty()
         && nowNanos - requestNanos < MAX_REQUEST_DELAY_NANOS
@@ -263,7 +280,7 @@ public final class SnapshotTaker {
       return false;
     }
     long logBytes = segments.bytesBetween(compactionIndex, segments.lastIndex()) + segmentBytes;
-    // With the default minimum of free space, the member halts before the disk is that full.
+    // With the default minimum of free space, the log pauses before the disk is that full.
     long spareBytes = MIN_FREE_SEGMENTS * segmentBytes;
     return logBytes > Math.max(thresholdBytes, store.bytes())
         || (isDamageAfterCompactionIndex()
@@ -299,10 +316,20 @@ public final class SnapshotTaker {
 
   private Runnable write(long index, byte[] atomixPart, StateMachine.Snapshot state)
       throws IOException {
-    try (CrashSafeSnapshotStore.Draft draft = store.create(index, System.currentTimeMillis())) {
-      draft.write(atomixPart);
-      state.writeTo(draft);
-      draft.finish();
+    CrashSafeSnapshotStore.Draft created;
+    try {
+      created = store.create(index, System.currentTimeMillis());
+    } catch (IOException e) {
+      return postponeIfOutOfSpace(e, 0);
+    }
+    try (CrashSafeSnapshotStore.Draft draft = created) {
+      try {
+        draft.write(atomixPart);
+        state.writeTo(draft);
+        draft.finish();
+      } catch (IOException e) {
+        return postponeIfOutOfSpace(e, draft.bodyBytes());
+      }
       // A member whose log ends before its snapshot cannot stand for election. Without this sync, a
       // power failure could leave all members so with Durability.OS.
       SegmentFileSyncer.syncAll(space.directory());
@@ -314,6 +341,31 @@ public final class SnapshotTaker {
     SnapshotFiles.deleteQuarantinedSnapshots(space.directory());
     log.info("Saved a snapshot of {} bytes at index {}.", store.bytes(), index);
     return () -> onSnapshotSaved(index);
+  }
+
+  /** Giving up a draft is safe, because nothing refers to it yet. */
+  private Runnable postponeIfOutOfSpace(IOException failure, long writtenBytes) throws IOException {
+    if (!new DiskReserve(space.directory()).isOutOfSpace(failure)) {
+      throw failure;
+    }
+    return () -> {
+      awaitedFreeBytes = writtenBytes + space.resumeBytes();
+      retryNanos = System.nanoTime() + RETRY_DELAY_NANOS;
+      log.error(
+          "Cannot take a snapshot in {}: {}. The Raft log is not compacted until at least {} MiB"
+              + " are free.",
+          space.directory(),
+          failure.getMessage(),
+          (awaitedFreeBytes >> 20) + 1);
+      nextWaiters.addAll(removeCurrentWaiters());
+    };
+  }
+
+  private boolean lacksSpace(long nowNanos) {
+    if (awaitedFreeBytes > 0 && nowNanos - retryNanos >= 0 && freeBytes() >= awaitedFreeBytes) {
+      awaitedFreeBytes = 0;
+    }
+    return awaitedFreeBytes > 0 || disk.isPaused();
   }
 
   private void onSnapshotSaved(long index) {

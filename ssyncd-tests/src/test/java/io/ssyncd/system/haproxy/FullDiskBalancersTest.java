@@ -1,0 +1,224 @@
+package io.ssyncd.system.haproxy;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import io.ssyncd.system.ShowsLogsOnFailure;
+import io.ssyncd.testkit.ClusterSpec;
+import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.HaproxyCluster;
+import io.ssyncd.testkit.HaproxyProcess;
+import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.mishap.TmpfsDisk;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Pattern;
+import org.awaitility.Awaitility;
+import org.awaitility.core.ThrowingRunnable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Takes the last block of each member's data directory, while real HAProxys serve clients. */
+@Tag("haproxy")
+@ExtendWith(ShowsLogsOnFailure.class)
+class FullDiskBalancersTest {
+  private static final String RATES =
+      """
+      backend rates
+        stick-table %1$s
+      backend rates.others
+        stick-table %1$s
+      """
+          .formatted("type string len 32 size 1k expire 5m peers ssyncd store http_req_cnt");
+  private static final String STICKY =
+      HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "a", "b", "c");
+  private static final List<String> CLIENTS = HaproxyProcess.cookies(0, 100);
+  private static final Pattern METRICS_PORT = Pattern.compile("status page on port (\\d+)");
+
+  @TempDir Path dir;
+  private final Map<TestClusterMember, TmpfsDisk> disks = new HashMap<>();
+  private HaproxyCluster cluster;
+  private List<TestClusterMember> members;
+
+  @BeforeEach
+  void requireHaproxyAndRoot() {
+    assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
+    assumeTrue(NetworkNamespace.isRunningAsRoot(), "only root can mount a small file system");
+  }
+
+  @AfterEach
+  void stop() {
+    if (cluster != null) {
+      cluster.close();
+    }
+    disks.values().forEach(TmpfsDisk::close);
+  }
+
+  private TestClusterMember start(String sections, String setting) throws IOException {
+    cluster =
+        new HaproxyCluster(
+            ClusterSpec.inDirectory(dir)
+                .useProductionElectionTimeout()
+                .addConfigLine("metrics.listen = \"127.0.0.1:0\"")
+                .addConfigLine(setting),
+            sections);
+    members = cluster.daemons().members();
+    for (TestClusterMember member : members) {
+      disks.put(member, new TmpfsDisk(member.dataDirectory(), 1L << 30));
+    }
+    return cluster.start();
+  }
+
+  @Test
+  void activeBalancersAreRefilledAndSumCounters() throws Exception {
+    TestClusterMember leader =
+        start(RATES + STICKY, "haproxy { mode = active-active, summed-tables = [rates] }");
+    List<String> servers = populate(leader);
+
+    fill(leader);
+    assertRefilled(leader, servers);
+    assertCountersAreSummed("one-full");
+
+    for (TestClusterMember member : members) {
+      if (member != leader) {
+        fill(member);
+      }
+    }
+    assertCountersAreSummed("all-full");
+    restartWithoutState(leader);
+    assertRefilled(leader, servers);
+    assertCountersAreSummed("restarted");
+    assertNoneIsWithdrawn();
+
+    assertResumes(leader);
+  }
+
+  @Test
+  void activeAndStandbyBalancersAreRefilled() throws Exception {
+    TestClusterMember first = start(STICKY, "haproxy.mode = active-standby");
+    List<String> servers = populate(first);
+
+    TestClusterMember follower = cluster.daemons().followers().get(0);
+    fill(follower);
+    assertRefilled(follower, servers);
+    eventually(() -> assertThat(status(first)).contains(follower.name() + " reports disk-full"));
+
+    fill(first);
+    assertRefilled(first, servers);
+    TestClusterMember last =
+        members.stream().filter(each -> each != first && each != follower).findAny().orElseThrow();
+    eventually(() -> assertThat(status(last)).contains("The disk is full on"));
+
+    fill(last);
+    restartWithoutState(first);
+    assertRefilled(first, servers);
+    assertNoneIsWithdrawn();
+
+    assertResumes(first);
+  }
+
+  private List<String> populate(TestClusterMember through) throws IOException {
+    List<String> servers = cluster.haproxy(through).visit(CLIENTS);
+    cluster.daemons().awaitRecordCount("haproxy", "shop", CLIENTS.size());
+    cluster.proxies().forEach(each -> cluster.awaitEntries(each, "shop", CLIENTS.size()));
+    return servers;
+  }
+
+  private void fill(TestClusterMember member) throws Exception {
+    disks.get(member).useUpAllFreeSpace();
+    awaitPause(member);
+  }
+
+  private void awaitPause(TestClusterMember member) {
+    cluster.daemons().awaitThat("a paused log", () -> member.hasWarning("disk-full"));
+    eventually(() -> assertThat(status(member)).contains("NO QUORUM: This member's disk is full"));
+  }
+
+  /** Only the stored log can then supply the entries. */
+  private void restartWithoutState(TestClusterMember member) throws Exception {
+    member.kill();
+    cluster.haproxy(member).close();
+    cluster.haproxy(member).start();
+    member.start();
+    awaitPause(member);
+    cluster.awaitEntries(cluster.haproxy(member), "shop", CLIENTS.size());
+  }
+
+  private void assertRefilled(TestClusterMember member, List<String> servers) throws IOException {
+    HaproxyProcess haproxy = cluster.haproxy(member);
+    haproxy.close();
+    cluster.awaitEntries(haproxy.start(), "shop", CLIENTS.size());
+    haproxy.reload();
+    cluster.awaitEntries(haproxy, "shop", CLIENTS.size());
+    assertThat(haproxy.visit(CLIENTS)).isEqualTo(servers);
+  }
+
+  private void assertCountersAreSummed(String key) throws IOException {
+    for (HaproxyProcess haproxy : cluster.proxies()) {
+      assertThat(haproxy.command("set table rates key " + key + " data.http_req_cnt 7")).isBlank();
+    }
+    for (HaproxyProcess haproxy : cluster.proxies()) {
+      eventually(
+          () ->
+              assertThat(haproxy.command("show table rates.others key " + key))
+                  .contains("http_req_cnt=14"));
+    }
+  }
+
+  private void assertNoneIsWithdrawn() {
+    eventually(
+        () -> {
+          List<String> ranks = new ArrayList<>();
+          for (TestClusterMember member : members) {
+            String port =
+                METRICS_PORT
+                    .matcher(member.readDaemonLog())
+                    .results()
+                    .reduce((earlier, later) -> later)
+                    .orElseThrow()
+                    .group(1);
+            HttpURLConnection check =
+                (HttpURLConnection)
+                    URI.create("http://127.0.0.1:" + port + "/ready").toURL().openConnection();
+            assertThat(check.getResponseCode()).as(member.name()).isEqualTo(200);
+            ranks.add(check.getHeaderField("ssyncd-rank"));
+            check.disconnect();
+          }
+          assertThat(ranks).doesNotContainNull().containsOnly(ranks.get(0));
+        });
+  }
+
+  /** A client that came during the outage is committed afterwards, by the same processes. */
+  private void assertResumes(TestClusterMember through) throws IOException {
+    cluster.haproxy(through).visit(List.of("during-the-outage"));
+    for (TmpfsDisk disk : disks.values()) {
+      disk.restoreFreeSpace();
+    }
+    cluster.awaitHealthy();
+    cluster.daemons().awaitRecordCount("haproxy", "shop", CLIENTS.size() + 1);
+    for (TestClusterMember member : members) {
+      assertThat(member.readDaemonLog())
+          .contains("The Raft log resumes")
+          .doesNotContain("halting", "\tat ");
+    }
+  }
+
+  private static String status(TestClusterMember member) {
+    return member.runCtl("status").stdout().replaceAll("\\s+", " ");
+  }
+
+  private static void eventually(ThrowingRunnable assertion) {
+    Awaitility.await().atMost(DaemonCluster.TIMEOUT).untilAsserted(assertion);
+  }
+}
