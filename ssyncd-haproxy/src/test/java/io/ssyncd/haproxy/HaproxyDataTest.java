@@ -90,8 +90,7 @@ class HaproxyDataTest extends HaproxyFixture {
                       + number))
           .isBlank();
     }
-    leader.readAll();
-    leader.link().stop();
+    leader.commitAll();
     Balancer standby = start(config);
 
     assertThat(standby.sync().scope().name()).isEqualTo("/shop");
@@ -236,9 +235,10 @@ class HaproxyDataTest extends HaproxyFixture {
       leader.haproxy.command("set table shop key " + CLIENTS.get(1) + " data.gpc0 " + count);
     }
     leader.readAll();
+    assertThat(replicatedData(CLIENTS.get(1))).doesNotContain("gpc0=50");
     leader.link().stop();
 
-    assertThat(replicatedData(CLIENTS.get(1))).contains("gpc0=50");
+    await(() -> replicatedData(CLIENTS.get(1)).contains("gpc0=50"));
     // A periodic read may publish the counter before its first live update.
     assertThat(cluster.acceptedMutations()).hasSizeBetween(2, 4);
   }

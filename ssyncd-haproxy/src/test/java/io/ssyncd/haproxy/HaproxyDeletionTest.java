@@ -70,11 +70,12 @@ class HaproxyDeletionTest extends HaproxyFixture {
         start("backend shop\n stick-table type ip size 1k store gpc0 peers ssyncd\n");
     standby.haproxy.command("set table shop key 192.0.2.7 data.gpc0 1");
     standby.sync();
-    cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
+    awaitRecords(1);
+    cluster.offer(new Mutation.ClearScope(SHOP));
     assertThat(standby.endpoint.clear(Set.of())).containsEntry(SHOP, 1);
     standby.readAll();
 
-    standby.lead().readAll();
+    standby.lead().commitAll();
 
     assertThat(recordCount()).isZero();
   }
@@ -170,7 +171,8 @@ class HaproxyDeletionTest extends HaproxyFixture {
     standby.haproxy.command("clear table ssyncd/shop-ipv6");
     await(() -> standby.link().tables().size() == 6_006);
     assertThat(standby.link().member.fullReadCount()).isEqualTo(standbyReads);
-    assertThat(standby.link().tables().tablesWithLostEntries()).hasSize(1);
+    assertThat(standby.link().member.queues())
+        .anyMatch(queue -> queue.name().equals("haproxy cleared entries") && queue.depth() == 3);
   }
 
   @Test

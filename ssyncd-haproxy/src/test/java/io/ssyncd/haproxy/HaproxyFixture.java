@@ -115,6 +115,12 @@ abstract class HaproxyFixture {
       return endpoint.sink().write(order).get(0);
     }
 
+    /** Waits until all changes that HAProxy has made so far are committed. */
+    void commitAll() throws Exception {
+      readAll();
+      await(() -> link().pollLosses() && link().member.proposer.flush());
+    }
+
     void readAll() throws Exception {
       try (PeerWriter writer = link().openWriter()) {
         writer.readAll();

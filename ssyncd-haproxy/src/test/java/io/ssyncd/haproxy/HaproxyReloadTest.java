@@ -45,7 +45,7 @@ class HaproxyReloadTest extends HaproxyFixture {
     leader.reloadAndAwaitTransfer();
 
     assertThat(leader.sync().complete()).isTrue();
-    assertThat(recordCount()).isEqualTo(299);
+    awaitRecords(299);
     assertThat(replicatedData(CLEARED)).isEmpty();
     assertThat(leader.haproxy.entryCount("shop")).isEqualTo(299);
   }

@@ -116,8 +116,8 @@ public final class CounterExchange {
   }
 
   public void setPeers(PeerEndpoints endpoints) {
-    cluster = endpoints;
     if (config.sumsAnyTable()) {
+      cluster = endpoints;
       timer.runWithin(Duration.ZERO);
     }
   }

@@ -408,6 +408,8 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
   @Override
   public void stop() {
     member.leadingSinceMs = Long.MAX_VALUE;
+    // A lease or a shutdown may leave little time for the deferred counters.
+    boolean unused = member.proposer.flush();
     member.forwarding = null;
   }
 

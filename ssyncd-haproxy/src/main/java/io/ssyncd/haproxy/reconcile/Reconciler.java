@@ -213,9 +213,7 @@ public final class Reconciler {
       return true;
     }
     boolean chosen = base == null || !base.server().equals(local.server());
-    return (chosen
-            && (usedLater || change.live() || local.usedMs() == StickEntry.UNKNOWN_TIME)
-            && facts.hasDownServer(held))
+    return (chosen && facts.hasDownServer(held) && !facts.hasDownServer(local))
         || ((usedLater || change.live()) && isAssertive(local, held));
   }
 

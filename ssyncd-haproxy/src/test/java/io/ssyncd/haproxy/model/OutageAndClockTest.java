@@ -65,51 +65,23 @@ class OutageAndClockTest {
         .orElseThrow();
   }
 
-  /** Returns a standby that holds the VIP, and an entry whose deletion it may have missed. */
-  private int restartStandbyFromASnapshot() throws IOException {
+  @Test
+  void standbyThatCatchesUpFromASnapshotKeepsItsNewEntryButNoDeletedOne() throws IOException {
     boot(/* activeActive= */ false);
     int standby = (site.leader() + 1) % ALL.size();
-    site.enterMaintenanceMode(standby);
+    proxies.haproxy(site.leader()).visit("deleted");
+    runSeconds(5);
     site.killDaemon(standby);
-    site.setStrayVip(standby, true);
-    proxies.haproxy(standby).visit("doubtful");
-    // Only a use before the snapshot's last change is doubtful.
-    runSeconds(1);
+    visit(standby, "new");
+    proxies.haproxy(site.leader()).command("clear table shop key deleted");
     visit(site.leader(), "missed");
     runSeconds(5);
     site.compactLeadersLog();
+
     site.startDaemon(standby);
     runSeconds(10);
-    assertThat(proxies.haproxy(standby).assignments()).containsKeys("doubtful", "missed");
-    return standby;
-  }
-
-  @Test
-  void standbyErasesDoubtfulEntriesAsSoonAsTheVipLeaves() throws IOException {
-    int standby = restartStandbyFromASnapshot();
-
-    site.setStrayVip(standby, false);
-    runSeconds(3);
 
     assertAllProxiesHaveTheClients();
-    assertThat(site.faults(standby)).doesNotContain("haproxy-table-differs");
-  }
-
-  @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void statusShowsADoubtfulEntryUntilItIsUsedOrCleared(boolean used) throws IOException {
-    int standby = restartStandbyFromASnapshot();
-    assertThat(site.faults(standby)).contains("haproxy-table-differs");
-
-    if (used) {
-      visit(standby, "doubtful");
-    } else {
-      proxies.haproxy(standby).command("clear table shop key doubtful");
-    }
-    runSeconds(10);
-
-    assertAllProxiesHaveTheClients();
-    assertThat(site.faults(standby)).doesNotContain("haproxy-table-differs");
   }
 
   @ParameterizedTest

@@ -31,9 +31,6 @@ public enum Exemption {
    */
   CLEAR_HIDDEN_BY_RESTART,
 
-  /** limitations.md: the VIP left a balancer before its daemon had noticed the VIP. */
-  VIP_UNNOTICED,
-
   /** guarantees.md: without a quorum, a host restores only its own replica, which can be old. */
   REPLICA_OUTDATED,
 
