@@ -67,17 +67,6 @@ public interface TableView {
   }
 
   /**
-   * Returns the time after which {@link #droppedAtMs} misses no deletion, or empty if there is
-   * none. A loaded snapshot, a {@code clear}, a restore and a forgotten deletion each advance it.
-   * It does not apply to Pound sessions.
-   *
-   * @hidden
-   */
-  default OptionalLong deletionsKnownSinceMs() {
-    return OptionalLong.empty();
-  }
-
-  /**
    * Returns when an operator last cleared the farm, table or map, or purged a record that its proxy
    * cannot delete. Returns empty if neither has happened.
    *

@@ -62,7 +62,7 @@ final class CounterShare {
     if (known == null || known.isExpiredAt(nowMs)) {
       return converted.isBlank() || converted.isExpiredAt(nowMs) ? null : converted;
     }
-    StickEntry merged = known.mergeWith(converted, false, Math.max(known.usedMs(), copy.usedMs()));
+    StickEntry merged = known.mergeWith(converted, Math.max(known.usedMs(), copy.usedMs()));
     return merged.hasSameDataAs(known) ? null : merged;
   }
 

@@ -194,7 +194,7 @@ public final class SummedTables {
     int mark = read;
     if (known != null && !filled && share.mark(entry.key()) < firstRead) {
       // A new process may have started at 0. Adding would count twice if it inherited the entry.
-      next = entry.mergeWith(known, false, Math.max(entry.usedMs(), known.usedMs()));
+      next = entry.mergeWith(known, Math.max(entry.usedMs(), known.usedMs()));
       mark = next.hasSameDataAs(entry) ? read : 0;
       entriesShown += mark == read ? 1 : 0;
     }

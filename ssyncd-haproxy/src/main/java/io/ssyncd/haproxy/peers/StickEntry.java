@@ -192,33 +192,28 @@ public final class StickEntry {
   }
 
   /**
-   * Combines this provisional entry with the replicated one, which must have the same layout. The
-   * replicated server and tags win where they are set. A replicated tag thus overwrites a different
-   * local one, even if that was a ban. Each counter and rate keeps the higher value, so that a
-   * repeated merge changes nothing.
-   *
-   * @param keepServer whether this entry's server stays, because the replicated one is down
+   * Combines two versions of a summed table's entry, which must have the same layout. The other
+   * one's server and tags win where they are set. Each counter and rate keeps the higher value, so
+   * that a repeated merge changes nothing.
    */
-  public StickEntry mergeWith(StickEntry replicated, boolean keepServer, long mergedUseMs) {
+  public StickEntry mergeWith(StickEntry other, long mergedUseMs) {
     long[] merged = values.clone();
     for (TableLayout.Field field : layout.fields) {
       DataType type = field.type();
       for (int i = field.offset();
           i < field.end() && isReplicated(type, layout);
           i += type.width()) {
-        boolean replicatedWins =
+        boolean otherWins =
             type.isRate()
-                ? replicated.rateAt(mergedUseMs, field, i) > rateAt(mergedUseMs, field, i)
-                : Long.compareUnsigned(replicated.values[i], type.isTag() ? 0 : values[i]) > 0;
-        if (replicatedWins) {
-          System.arraycopy(replicated.values, i, merged, i, type.width());
+                ? other.rateAt(mergedUseMs, field, i) > rateAt(mergedUseMs, field, i)
+                : Long.compareUnsigned(other.values[i], type.isTag() ? 0 : values[i]) > 0;
+        if (otherWins) {
+          System.arraycopy(other.values, i, merged, i, type.width());
         }
       }
     }
-    return replicated.hasServer()
-            && !server.equals(replicated.server)
-            && !(keepServer && hasServer())
-        ? new StickEntry(key, layout, mergedUseMs, replicated.server, merged)
+    return other.hasServer() && !server.equals(other.server)
+        ? new StickEntry(key, layout, mergedUseMs, other.server, merged)
         : new StickEntry(key, layout, mergedUseMs, server, serverId, merged);
   }
 

@@ -92,7 +92,6 @@ final class FeedSync {
   private boolean attempted;
   private boolean succeeded;
   private boolean proxyWasEmpty;
-  private boolean mayHaveHeldVip;
   private long lastFullSyncNanos;
   private long lastEndNanos;
   private WriteTrigger lastTrigger = WriteTrigger.STANDBY_SYNC;
@@ -382,11 +381,7 @@ final class FeedSync {
   void poll() {
     long now = runtime.nanoTime();
     if (action.isStandbySync()) {
-      boolean mayHoldVip = member.mayReceiveClients();
-      // HAProxy keeps doubtful entries until the VIP has left.
-      boolean vipLeft = mayHaveHeldVip && !mayHoldVip && kind.isHeldByProcess();
-      mayHaveHeldVip = mayHoldVip;
-      if (!kind.isProxy() && (vipLeft || now - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos())) {
+      if (!kind.isProxy() && now - lastFullSyncNanos >= FULL_SYNC_INTERVAL.toNanos()) {
         markDirty(Set.of());
       }
       pollFlushedTables();

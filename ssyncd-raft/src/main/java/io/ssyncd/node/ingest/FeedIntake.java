@@ -4,7 +4,7 @@ import io.ssyncd.log.concurrent.FairQueue;
 import io.ssyncd.log.entry.BatchBuilder;
 import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.log.entry.RecordCodec;
-import io.ssyncd.node.peer.PollingIntake;
+import io.ssyncd.node.Intake;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
@@ -14,7 +14,6 @@ import io.ssyncd.table.TableView;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -36,7 +35,7 @@ import org.slf4j.LoggerFactory;
  * <p>An overflow keeps the changes that are already queued. Otherwise a table that is larger than
  * the queue could never be replicated completely.
  */
-public final class FeedIntake implements PollingIntake {
+public final class FeedIntake implements Intake {
   /** The maximum number of keys with a queued change. */
   public static final int MAX_KEYS = 262_144;
 
@@ -72,9 +71,6 @@ public final class FeedIntake implements PollingIntake {
   private Consumer<SessionRecord> uncommitted = record -> {};
   private Runnable onFullBatch = () -> {};
   private volatile ToLongFunction<Kind> aheadMs = kind -> 0;
-  private volatile BooleanSupplier poller = () -> false;
-  private volatile boolean awaitsPoll;
-  private volatile long commitIntervalNanos;
   private long bytes;
   private boolean overflowed;
   private boolean refused;
@@ -135,25 +131,6 @@ public final class FeedIntake implements PollingIntake {
   /** Sets how far the timestamps in the log are ahead of the queued ones. */
   public void setClockOffset(ToLongFunction<Kind> offsetMs) {
     aheadMs = offsetMs;
-  }
-
-  @Override
-  public void setPoller(BooleanSupplier newPoller) {
-    poller = newPoller;
-  }
-
-  @Override
-  public long permittedPauseNanos() {
-    return isEmpty() ? 0 : commitIntervalNanos;
-  }
-
-  /** Returns whether the next batch has work here, even if it is only a poll of the source. */
-  boolean needsBatch() {
-    return (awaitsPoll && !closed) || !isEmpty();
-  }
-
-  void setCommitIntervalNanos(long nanos) {
-    commitIntervalNanos = nanos;
   }
 
   /**
@@ -273,8 +250,6 @@ public final class FeedIntake implements PollingIntake {
    * @return whether any change was moved
    */
   boolean drainInto(BatchBuilder batch, RecordLimiter limits) {
-    // The source offers changes under its own locks, so this queue must not be locked yet.
-    awaitsPoll = !closed && poller.getAsBoolean();
     synchronized (pending) {
       basis.advance();
       boolean moved = false;
@@ -418,7 +393,10 @@ public final class FeedIntake implements PollingIntake {
             });
   }
 
-  @Override
+  /**
+   * Returns whether the queued changes were dropped, as at the end of the term. They are still
+   * committed after the source has merely been stopped. Never blocks.
+   */
   public boolean isClosed() {
     return closed;
   }

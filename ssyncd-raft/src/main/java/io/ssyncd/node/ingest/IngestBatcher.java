@@ -115,7 +115,6 @@ public final class IngestBatcher {
   /** Registers a queue whose changes are included in future batches. Thread-safe. */
   public void addQueue(FeedIntake intake) {
     intake.setFullBatchListener(this::onFullBatchQueued);
-    intake.setCommitIntervalNanos(commitIntervalNanos);
     intakes.add(intake);
   }
 
@@ -255,7 +254,7 @@ public final class IngestBatcher {
   }
 
   private boolean hasChangesQueued() {
-    return excessFound || Lists.any(intakes, FeedIntake::needsBatch) || !proposals.isEmpty();
+    return excessFound || Lists.any(intakes, intake -> !intake.isEmpty()) || !proposals.isEmpty();
   }
 
   private void onNothingToPropose() {

@@ -70,7 +70,7 @@ final class OutageDeletions {
     if (kind.isProxy()) {
       return skippedEntries || overflowed || indexByKey.containsKey(record.key());
     }
-    // HAProxy's endpoint decides this itself, because it also erases such entries.
+    // HAProxy's endpoint compares each entry with its base instead.
     return skippedEntries && !kind.isHeldByProcess();
   }
 }

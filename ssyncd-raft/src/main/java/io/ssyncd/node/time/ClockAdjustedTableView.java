@@ -30,9 +30,6 @@ import org.jspecify.annotations.Nullable;
 record ClockAdjustedTableView(
     Supplier<TableView> table, ToLongFunction<Kind> aheadMs, ClusterTime time, boolean isLastKnown)
     implements TableView {
-  private static final Kind STICK_ENTRIES =
-      Arrays.stream(Kind.values()).filter(Kind::evictsWhenFull).findFirst().orElseThrow();
-
   @Override
   public boolean hasGuessedTimes() {
     return !time.isKnown();
@@ -67,11 +64,6 @@ record ClockAdjustedTableView(
   @Override
   public boolean isOvertaken(SessionKey key, long basisIndex) {
     return table.get().isOvertaken(key, basisIndex);
-  }
-
-  @Override
-  public OptionalLong deletionsKnownSinceMs() {
-    return shift(table.get().deletionsKnownSinceMs(), -aheadMs.applyAsLong(STICK_ENTRIES));
   }
 
   @Override

@@ -3,8 +3,6 @@ package io.ssyncd.table.state;
 import io.ssyncd.log.entry.Entry;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.SessionKey;
-import io.ssyncd.table.TableView;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -27,11 +25,6 @@ final class DeletionHistory {
 
   private static final long NEVER = Long.MIN_VALUE;
 
-  /**
-   * Precedes every use, and leaves room for clock offsets. It applies until a snapshot is loaded.
-   */
-  private static final long ALWAYS = Long.MIN_VALUE / 2;
-
   private static final String ALL_FARMS = "";
 
   private final Map<SessionKey, Long> deletedAtMsByKey = new LinkedHashMap<>();
@@ -40,20 +33,12 @@ final class DeletionHistory {
   /** The time at which an operator last cleared each farm. The empty name stands for all farms. */
   private final Map<String, Long> clearedAtMsByFarm = new LinkedHashMap<>();
 
-  /** No deletion of a record other than a Pound session is missing after this time. */
-  private long completeSinceMs = ALWAYS;
-
   /**
    * Records the deletions in an applied log entry.
    *
    * @param timeMs the entry's cluster time, or 0 if it has none
    */
   synchronized void onEntryApplied(Entry entry, long timeMs) {
-    if (deletesUnnamedRecords(entry)) {
-      completeSinceMs = timeMs == 0 ? NEVER : Math.max(completeSinceMs, timeMs);
-    } else if (completeSinceMs == NEVER && timeMs != 0) {
-      completeSinceMs = timeMs;
-    }
     if (entry instanceof Entry.Batch batch) {
       for (Mutation mutation : batch.mutations()) {
         if (mutation instanceof Mutation.Delete delete
@@ -79,20 +64,8 @@ final class DeletionHistory {
     }
   }
 
-  private static boolean deletesUnnamedRecords(Entry entry) {
-    return entry instanceof Entry.Restore
-        || (entry instanceof Entry.Command command
-            && command.operation() instanceof Entry.Operation.Clear clear
-            && !clear.kind().isProxy());
-  }
-
-  /**
-   * A snapshot names only the unconfirmed purges and clears of the skipped entries.
-   *
-   * @param timeMs the time of the snapshot's last deletion at the latest, or 0 if that is unknown
-   */
-  synchronized void onSnapshotRestored(long timeMs, List<Tombstone> tombstones) {
-    completeSinceMs = timeMs == 0 ? NEVER : timeMs;
+  /** A snapshot names only the unconfirmed purges and clears of the skipped entries. */
+  synchronized void onSnapshotRestored(List<Tombstone> tombstones) {
     for (Tombstone each : tombstones) {
       if (each instanceof Tombstone.OfKey purged) {
         recordDeletion(purgedAtMsByKey, purged.key(), each.timeMs());
@@ -102,18 +75,11 @@ final class DeletionHistory {
     }
   }
 
-  /** Implements {@link TableView#deletionsKnownSinceMs}. */
-  synchronized OptionalLong completeSinceMs() {
-    return completeSinceMs == NEVER ? OptionalLong.empty() : OptionalLong.of(completeSinceMs);
-  }
-
-  private <K> void recordDeletion(Map<K, Long> times, K key, long timeMs) {
+  private static <K> void recordDeletion(Map<K, Long> times, K key, long timeMs) {
     times.remove(key);
     times.put(key, timeMs);
     if (times.size() > MAX_DELETIONS) {
-      Iterator<Long> oldest = times.values().iterator();
-      completeSinceMs = Math.max(completeSinceMs, oldest.next());
-      oldest.remove();
+      times.remove(times.keySet().iterator().next());
     }
   }
 

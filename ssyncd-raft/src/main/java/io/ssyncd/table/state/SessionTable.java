@@ -193,7 +193,7 @@ public final class SessionTable implements TableView, StateMachine {
               .map(ClearOrPurgeWatermark::atMs)
               .orElse(0L));
     } else {
-      return entry instanceof Entry.Restore ? state.latestTimeMs : 0;
+      return 0;
     }
     return ms != 0 ? ms : Math.min(leadersWallMs, clusterTimeMs.getAsLong());
   }
@@ -257,7 +257,7 @@ public final class SessionTable implements TableView, StateMachine {
       lock.writeLock().lock();
       try {
         state = read;
-        deletionHistory.onSnapshotRestored(read.latestTimeMs, read.tombstones.after(0));
+        deletionHistory.onSnapshotRestored(read.tombstones.after(0));
       } finally {
         lock.writeLock().unlock();
       }
@@ -425,11 +425,6 @@ public final class SessionTable implements TableView, StateMachine {
 
   public DiskErasure lastDiskErasure() {
     return state.tombstones.erasure;
-  }
-
-  @Override
-  public OptionalLong deletionsKnownSinceMs() {
-    return deletionHistory.completeSinceMs();
   }
 
   @Override

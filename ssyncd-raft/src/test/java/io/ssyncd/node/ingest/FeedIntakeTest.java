@@ -64,26 +64,6 @@ class FeedIntakeTest {
   }
 
   @Test
-  void sourceMayPauseOnlyUntilTheBatchThatPollsIt() {
-    FeedIntake intake = intake(F1, 8);
-    intake.setCommitIntervalNanos(20);
-    intake.setPoller(() -> intake.offer(put("late", 1)));
-    assertThat(intake.offer(put("early", 1))).isTrue();
-    assertThat(intake.permittedPauseNanos()).isEqualTo(20);
-
-    BatchBuilder batch = new BatchBuilder();
-    assertThat(intake.drainInto(batch, limits)).isTrue();
-
-    assertThat(batch.mutations()).isEqualTo(2);
-    assertThat(intake.permittedPauseNanos()).isZero();
-    assertThat(intake.needsBatch()).as("the source relies on another poll").isTrue();
-
-    intake.setPoller(() -> false);
-    assertThat(drainOneBatch(intake)).isFalse();
-    assertThat(intake.needsBatch()).isFalse();
-  }
-
-  @Test
   void queueRejectsLargeXtRecentEntriesAtItsByteLimit() {
     FeedIntake intake = intake(Feed.RECENT, FeedIntake.MAX_KEYS);
     int taken = 0;

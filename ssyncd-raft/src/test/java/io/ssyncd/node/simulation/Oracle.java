@@ -395,7 +395,7 @@ final class Oracle {
    * @param calm the time for which the site must have been settled
    */
   void checkSettled(Duration calm) {
-    boolean erasesDoubtfulSessions = site.proxies.feed().kind() == Kind.HAPROXY;
+    boolean proposesAllSessions = site.proxies.feed().kind() == Kind.HAPROXY;
     long calmSince = site.nanos() - calm.toNanos();
     Host leader = site.log.leader();
     require(leader != null && !leader.witness, -1, "No balancer leads.");
@@ -425,7 +425,7 @@ final class Oracle {
           "The session of client %d was never replicated, although its balancer kept running.");
       for (Host host : site.balancers()) {
         require(
-            (client.committedServer == null && !client.purged && !erasesDoubtfulSessions)
+            (client.committedServer == null && !client.purged && !proposesAllSessions)
                 || Objects.equals(client.committedServer, host.proxy.serverOf(number)),
             number,
             "The proxy of " + host + " has not converged for client %d.");

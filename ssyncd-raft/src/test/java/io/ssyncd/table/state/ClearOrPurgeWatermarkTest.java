@@ -65,15 +65,6 @@ class ClearOrPurgeWatermarkTest {
   }
 
   @Test
-  void snapshotHidesTheDeletionsUpToItsLastPurge() throws IOException {
-    apply(new Entry.Open("lb1", UUID.randomUUID()));
-    apply(new Entry.Batch("lb1", index, 1, List.of(), AT_MS - 60_000, 0));
-    watermark(Kind.HAPROXY, null, AT_MS);
-
-    assertThat(fromSnapshot().deletionsKnownSinceMs()).hasValue(AT_MS);
-  }
-
-  @Test
   void sessionStillInReplicatedStateDoesNotCountAsPurged() {
     apply(new Entry.Open("lb1", UUID.randomUUID()));
     apply(new Entry.Batch("lb1", index, 1, List.of(new Mutation.Put(session("shop", AT_MS - 9)))));
