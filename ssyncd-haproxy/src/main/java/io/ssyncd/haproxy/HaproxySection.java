@@ -109,8 +109,8 @@ public final class HaproxySection {
       SETTINGS.add(
           Setting.integer("refresh-percent", 10, 1, 50),
           "Sets how far an entry's last use must advance, as a percentage of the table's expire"
-              + " time, before ssyncd replicates the new time. This reduces replication traffic for"
-              + " busy clients.");
+              + " time, before ssyncd commits the new time. Earlier uses reach the other balancers"
+              + " directly, so the entry expires early only if all daemons restart.");
 
   static {
     CommonKindSettings.endGroup(SETTINGS, Kind.HAPROXY, "stick-table", "entries", "HAProxy");

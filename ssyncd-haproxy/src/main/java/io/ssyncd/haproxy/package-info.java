@@ -1,7 +1,8 @@
 /**
  * Connects a member to its HAProxy, and writes replicated entries to the stick tables. The whole
  * module is internal. Each subpackage may use only those before it: {@code peers}, {@code admin},
- * {@code table}, {@code active}, {@code link}, {@code override} and {@code monitor}.
+ * {@code table}, {@code reconcile}, {@code share}, {@code active}, {@code link}, {@code override}
+ * and {@code monitor}.
  *
  * <h2>Standby sync</h2>
  *
@@ -17,6 +18,9 @@
  * count as lag. They fail when the connection ends, and the next connection starts with a full
  * write.
  *
+ * <p>The link writes the other balancers' direct messages, an active-standby leader's commits, and
+ * the commits that arrive during a long write. It does so between the chunks of any other work.
+ *
  * <p>A reload breaks the running write, and the new process needs a full write. A member that was
  * ready therefore reports a failed write or an unfinished refill only after two seconds ({@code
  * ReloadGrace}). A new leader's first write gets no such delay.
@@ -30,7 +34,7 @@
  *   <li>A table's mirror holds a quarter more than its {@code size}; see {@code Evictions}. All
  *       mirrors hold twice {@code haproxy.max-entries}, and then raise {@code haproxy-table-full}.
  *       Only the tables below an equal share of that limit still grow.
- *   <li>At most 65,536 entries have deferred counters. Further changes are replicated at once.
+ *   <li>The queues of changes are listed in docs/internals/design/active-active.md.
  *   <li>If more than 262,144 keys await a standby's write, the next write compares all entries.
  *   <li>The compressed list of tables and servers holds 256 KiB, or more than 20,000 servers. A
  *       larger one is sent without servers, with {@code haproxy-servers-unchecked}.

@@ -6,7 +6,8 @@ import java.time.Duration;
 /**
  * Says whether a record in the local proxy or kernel is new, a leftover of a record that the
  * cluster deleted, or was created by a proxy that had not been restored yet. {@link #judge} decides
- * this for all record kinds.
+ * this for all record kinds. HAProxy's endpoint uses only {@link #PROVISIONAL}, because it compares
+ * each entry with its base.
  *
  * <p>The first rule that matches the local record applies:
  *
@@ -25,19 +26,10 @@ import java.time.Duration;
  *       DELETED}. It is not replicated, and is removed where possible.
  *   <li>It was last used before the last {@code clear} of its table, or before a {@code purge} that
  *       could not delete from the proxy: {@code MAYBE_PURGED}. It is replicated only after its
- *       client's next request. An idle standby removes it from its kernel. Every member erases it
- *       from HAProxy.
+ *       client's next request. An idle standby removes it from its kernel.
  *   <li>It is any other record, including one that was used at an unknown time: {@code NEW}. It is
  *       replicated.
  * </ul>
- *
- * <p>The serving leader erases leftovers from HAProxy too, except entries whose last use HAProxy
- * reported to it as it happened.
- *
- * <p>A stick table without {@code expire} has no timestamps. An entry that ssyncd knows only from a
- * full read of such a table gets the time 0, so it is {@code MAYBE_PURGED} after any {@code clear}
- * of that table. If ssyncd can tell that a client used the entry while the daemon was disconnected,
- * the entry counts as used at an unknown time instead.
  *
  * <p>Each member remembers the last 65,536 deleted keys, in memory only. After a restart, it knows
  * only the deletions that are still in its log. {@code StalenessTest} lists the verdict for each

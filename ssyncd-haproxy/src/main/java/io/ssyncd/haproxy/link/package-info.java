@@ -2,6 +2,12 @@
  * Reads HAProxy's stick tables by joining the local HAProxy as a peer (peers protocol 2.1). This
  * package is internal. See docs/internals/design/haproxy.md for the design decisions.
  *
+ * <p>{@code Observer} turns updates, reads and losses into observations. {@code Ancestry} supplies
+ * the bases after a reconnect, a reload or a restart of the daemon, and {@code TransferWatch}
+ * recognises late transfers. {@code EntryReconciler} passes each observation to the reconciler, and
+ * {@code EntryWriter}, {@code Eraser} and {@code LossPoll} carry out the actions. {@code
+ * LocalTables} lasts for one connection, and {@code MemberState} holds what must outlast it.
+ *
  * <h2>Behaviour of HAProxy</h2>
  *
  * <p>This behaviour comes from HAProxy's {@code src/peers.c} and from experiments. The {@code
@@ -10,7 +16,7 @@
  *
  * <ul>
  *   <li>The handshake does not identify the process. Every connection starts with a full read and a
- *       full write. The leader keeps replicating meanwhile.
+ *       full write. Changes are still proposed meanwhile.
  *   <li>A new process reports nothing until its resync request is answered. After {@code partial},
  *       it transfers no entries at a reload for five seconds. ssyncd answers {@code finished} at
  *       once if the admin socket shows no other peer. Otherwise it answers {@code partial}, so that
@@ -23,19 +29,20 @@
  *       ended, an update does not count as a new use.
  *   <li>A full read skips entries that are used meanwhile. An entry is missing only if two passes
  *       lack it.
- *   <li>It reports neither expiry, eviction nor {@code clear table}. The leader expires records
- *       itself, and deletes those that a periodic read lacks. Its first read never deletes. In
- *       active-active mode, every balancer must lack the entry ({@code LossPoll}). The read starts
- *       early if the admin socket shows that a table has lost most of its entries.
+ *   <li>It reports neither expiry, eviction nor {@code clear table}. {@code ExpirySweep} renews or
+ *       deletes expiring records, and a periodic read finds the losses. The read starts early if
+ *       the admin socket shows that a table has lost most of its entries.
  *   <li>During a reload's transfer, reads are incomplete. ssyncd repeats the read, and writes once
  *       the transfer has ended or has stalled for 250 ms. A late transfer overwrites that write
  *       without any report. ssyncd therefore keeps reading until the transfer ends or HAProxy stops
  *       waiting for it, and then repeats the full read and the full write. HAProxy also accepts a
  *       transfer after that, which a periodic read recognises with {@code ReplacedProcesses}.
- *   <li>There is no message for deletion. ssyncd writes zeros, the server {@code -} and a lifetime
- *       of 1 ms.
- *   <li>The last update wins, however old it is. ssyncd compares with its mirror, and keeps a newer
- *       local entry.
+ *   <li>There is no message for deletion. ssyncd sends {@code clear table} to the admin socket. If
+ *       that fails, it writes zeros, the server {@code -} and a lifetime of 1 ms.
+ *   <li>It can keep a written entry for a whole {@code expire}. ssyncd deletes an expired entry
+ *       that may be a ban.
+ *   <li>The last update wins, however old it is. ssyncd compares each update with its base, and
+ *       corrects what the cluster has overtaken.
  *   <li>An unknown server name falls back to {@code server_id}. IDs are not replicated. {@code
  *       ServerLookup} finds the local ID for each write.
  *   <li>If its buffer is full, it assigns a dictionary slot but never sends the server's name.

@@ -1,7 +1,4 @@
-/**
- * The in-memory mirror of the local stick tables, the settings that select them, and the
- * publication of an active-standby leader's changes.
- */
+/** The in-memory mirror of the local stick tables, and the settings that select them. */
 @NullMarked
 package io.ssyncd.haproxy.table;
 

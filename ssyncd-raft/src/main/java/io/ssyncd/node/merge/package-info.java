@@ -3,6 +3,9 @@
  * The leader merges them into the replicated state. See docs/internals/design/leadership.md.
  * Internal API. Start with {@link RecordMergeCoordinator}.
  *
+ * <p>HAProxy's entries are proposed through {@link ProposalRouter} instead. They are also forwarded
+ * while the leader may run 1.3.0, which writes only forwarded records to its own HAProxy.
+ *
  * <h2>Which records are forwarded</h2>
  *
  * <p>A follower collects the records to forward in three steps:

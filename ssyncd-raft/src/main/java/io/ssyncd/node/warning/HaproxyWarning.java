@@ -66,7 +66,8 @@ public enum HaproxyWarning implements WarningType {
       "Add a stats socket with level admin, or correct haproxy.admin-socket.",
       "ssyncd finds no admin socket, or the socket has failed for two seconds. Entries are still"
           + " replicated. Servers are not compared, so a standby is not ready if another balancer's"
-          + " socket works. The hold lasts until its time limit.",
+          + " socket works. The hold lasts until its time limit, and deleted entries are only"
+          + " set to zero.",
       "Add `stats socket /run/haproxy/admin.sock mode 660 level admin` to the `global` section, and"
           + " reload HAProxy. The daemon must be allowed to open it. See [the admin"
           + " socket](../guides/haproxy.md#the-admin-socket)."),
@@ -137,10 +138,10 @@ public enum HaproxyWarning implements WarningType {
       "Use one stick-table line on all balancers, with a len of at most 254.",
       "The local table has another key type or length, a shorter `expire`, or lacks data that the"
           + " replicated entries have. The warning also appears for keys of more than 254 bytes,"
-          + " which are not replicated, and for entries that a restarted standby cannot forward.",
+          + " which are not replicated.",
       "Use the same `stick-table` line and stick rules on all balancers. After a deliberate change"
           + " of the key, wait until the old entries expire, or run `ssyncdctl clear haproxy"
-          + " TABLE`. On a restarted standby, follow the message."),
+          + " TABLE`."),
   HAPROXY_TABLE_FULL(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
@@ -155,9 +156,8 @@ public enum HaproxyWarning implements WarningType {
       WarningPrivacy.PUBLIC,
       "The balancers have different modes",
       "Set the same haproxy.mode on all balancers.",
-      "`haproxy.mode` is `active-active` on only some balancers. The others do not settle"
-          + " conflicts, and an active-standby leader does not write the others' new entries to its"
-          + " HAProxy.",
+      "`haproxy.mode` is `active-active` on only some balancers. They then settle conflicts and"
+          + " `clear table` by different rules, so a client can change its server.",
       "Set the same mode everywhere, and run `ssyncdctl reload`. Send clients to one balancer"
           + " until then."),
   HAPROXY_ONLY_ACTIVE_ACTIVE(
