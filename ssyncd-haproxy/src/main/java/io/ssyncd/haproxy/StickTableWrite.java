@@ -57,9 +57,6 @@ final class StickTableWrite {
   private final Context context;
   private final PeerWriter haproxy;
 
-  /** Whether the records' ages rest on a guess of the cluster time. */
-  private final boolean agesUnconfirmed;
-
   private final TableView state;
   private final Scope scope;
   private final TableLayout layout;
@@ -94,7 +91,7 @@ final class StickTableWrite {
     this.haproxy = context.haproxy();
 
     this.state = context.order().table();
-    this.agesUnconfirmed = state.isLastKnown() && state.hasGuessedTimes();
+
     this.scope = scope;
     this.layout = layout;
     this.tally = new ScopeReport.Tally(scope);
@@ -317,10 +314,7 @@ final class StickTableWrite {
 
   private void put(StickEntry entry, @Nullable LocalEntry local, Action action)
       throws IOException, InterruptedException {
-    // HAProxy cannot store a time in the future, so the next read would look like a client's use.
-    boolean inFuture = agesUnconfirmed && entry.usedMs() > nowMs;
-    StickEntry dated = inFuture ? entry.withUsedMs(nowMs) : entry;
-    haproxy.put(withLocalServerId(dated, local), local, action);
+    haproxy.put(withLocalServerId(entry, local), local, action);
   }
 
   /** A reload keeps the old process's IDs, so only the ID of a live entry is certainly right. */

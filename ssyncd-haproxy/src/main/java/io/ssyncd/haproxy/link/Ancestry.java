@@ -128,7 +128,11 @@ final class Ancestry {
     if (old == null || old.isUnreported()) {
       return old == null ? Base.ABSENT : fallback;
     }
-    Base base = Base.kept(old.entry().convertTo(local.layout(), local), old.isCopy());
+    // The previous process may never have read the last writes.
+    Base base =
+        previous != null && old.entry().layout().equals(local.layout())
+            ? previous.out.recentWrites.baseOf(local, old)
+            : Base.kept(old.entry().convertTo(local.layout(), local), old.isCopy());
     if (!isNewProcess()) {
       return base;
     }
@@ -250,7 +254,10 @@ final class Ancestry {
       LocalEntry missing = current.get(key) == null ? old.get(key) : null;
       boolean doubtful =
           mayHaveSkipped && missing != null && !missing.isLive() && missing.entry().hasServer();
-      if (missing != null && (!doubtful || missing.entry().mayBeBan())) {
+      // The previous process may never have read the last writes.
+      boolean unconfirmed =
+          missing != null && Objects.requireNonNull(previous).out.recentWrites.mayHaveCrossed(key);
+      if (missing != null && !unconfirmed && (!doubtful || missing.entry().mayBeBan())) {
         certain &= !doubtful;
         // A slow transfer may have delivered it since the last read, with the old server ID.
         expect(

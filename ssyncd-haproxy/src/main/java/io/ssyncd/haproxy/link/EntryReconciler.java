@@ -130,7 +130,11 @@ final class EntryReconciler implements Reconciler.Facts {
                 || !wanted.hasSameDecisionsAs(reported)
                 || (action.effect() == Action.Effect.WRITE && !change.live()));
     if (wanted != null && correct && tables.out.encoder.hasReserve()) {
-      tables.out.correct(withLocalServerId(wanted, local), reported, accepted, local.origin());
+      tables.out.correct(
+          withLocalServerId(wanted, local),
+          reported,
+          accepted,
+          change.live() || local.isUnreported() ? local.origin() : originOfWrite(action, local));
     } else {
       tables.mirrors.put(tables.mirrors.of(key.scope()), local);
       if (correct) {

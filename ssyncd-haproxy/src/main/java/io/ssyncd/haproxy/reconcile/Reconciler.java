@@ -144,11 +144,11 @@ public final class Reconciler {
     if (!change.live()) {
       // A remnant cannot be told from a key of a table that stores nothing.
       boolean storesData = local.layout().valueCount > 0 || local.layout().storesServer;
-      boolean deleted = isDeleted(local, replicated);
+
       if (local.layout().expireMs() == 0 && local.isBlank() && storesData) {
         return NOTHING;
       }
-      if (deleted) {
+      if (wasDeletedWithoutBase(change, replicated)) {
         return ERASE;
       }
       if (replicated.hasEvicted(local)) {
@@ -165,14 +165,27 @@ public final class Reconciler {
         change, dated(ValueMerge.mergeLocal(change, null), nowMs), null, /* write= */ false);
   }
 
-  /** Returns whether an operator has deleted the record since a version's last use. */
-  private boolean isDeleted(StickEntry version, Replicated replicated) {
-    // The record may have been older than this version, and have expired.
+  /** Returns whether the record was deleted after a version's last use, and before its expiry. */
+  private static boolean isDeleted(StickEntry version, Replicated replicated) {
     return replicated.hasPurged(version)
         || (version.usedMs() <= replicated.droppedMs()
             && (version.usedMs() == StickEntry.UNKNOWN_TIME
-                || !version.isExpiredAt(
-                    replicated.droppedMs() + facts.maxUncommittedUseMs(version))));
+                || !version.isExpiredAt(replicated.droppedMs())));
+  }
+
+  /** The deletion may have been the expiry of an older record, so a mere session stays. */
+  private static boolean wasDeletedWithoutBase(Observation.Changed change, Replicated replicated) {
+    StickEntry local = change.local();
+    if (local.usedMs() == StickEntry.UNKNOWN_TIME
+        && change.base().lineage() != Base.Lineage.UNKNOWN) {
+      // The change is newer than its base, and so than the deletions that the base reflects.
+      return false;
+    }
+    StickEntry base = change.base().entry();
+    return replicated.hasPurged(local)
+        || (local.mayBeBan()
+            && isDeleted(local, replicated)
+            && (base == null || !base.isExpiredAt(replicated.droppedMs())));
   }
 
   private static StickEntry dated(StickEntry entry, long nowMs) {

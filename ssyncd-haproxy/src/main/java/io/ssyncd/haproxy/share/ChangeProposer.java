@@ -454,7 +454,7 @@ public final class ChangeProposer {
     makeDue(schedule.takeDeferred(now, ADOPTION_DELAY_NANOS, /* all= */ false), now);
     long dueNanos = schedule.oldestDueNanos(now);
     if (schedule.maySend(now)) {
-      boolean mixed = !current.isUpgraded();
+      boolean mixed = !current.isUpgraded() && current.isCaughtUp();
       int bytes = 0;
       for (OpaqueKey key; hasRoom(records, bytes) && (key = schedule.poll()) != null; ) {
         PendingChanges.Pending changes = pending.get(key);
@@ -470,10 +470,12 @@ public final class ChangeProposer {
         }
         changes.inFlight = true;
         sent.put(key, new Sent(changes, changes.change));
-        StickEntry record = changes.left.isEmpty() ? null : recordOf(key, entry.layout());
-        bytes += append(PendingChanges.changeOf(changes, record).encode(), records);
+        StickEntry record = changes.left.isEmpty() && !mixed ? null : recordOf(key, entry.layout());
+        StickChange change = PendingChanges.changeOf(changes, record);
+        bytes += append(change.encode(), records);
         if (mixed) {
-          listener.onProposedToMixedCluster(entry);
+          listener.onProposedToMixedCluster(
+              record == null ? entry : change.convertFor(record).applyTo(record));
         }
       }
       for (Iterator<OpaqueRecord> each = removals.values().iterator();

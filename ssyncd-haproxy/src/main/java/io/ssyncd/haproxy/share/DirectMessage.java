@@ -89,7 +89,8 @@ public final class DirectMessage {
 
   /** Reads the table and the key of an item, and throws like {@link Varint#read}. */
   static OpaqueKey readKey(ByteBuffer from, @Nullable OpaqueKey previous) {
-    Bytes name = Varint.readBytes(from);
+    Bytes name =
+        Bytes.read(from, Varint.read(from, 0, Scope.MAX_NAME_BYTES, "a table name's length"));
     Scope scope =
         name.length() == 0 && previous != null
             ? previous.scope()

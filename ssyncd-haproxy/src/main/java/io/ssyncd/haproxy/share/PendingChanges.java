@@ -6,6 +6,7 @@ import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.reconcile.Replicated;
 import io.ssyncd.haproxy.reconcile.StickChange;
 import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.log.concurrent.FairQueue;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.session.Bytes;
@@ -92,6 +93,11 @@ final class PendingChanges {
     long nowMs = config.nowMs();
     StickEntry committed =
         record == null || record.isExpiredAt(nowMs) ? null : record.convertTo(layout, local);
+    if (committed != null && committed.usedMs() > nowMs + LocalEntry.TIME_TOLERANCE_MS) {
+      // A guess of the cluster time is wrong. HAProxy cannot store such a time, and no change may
+      // carry it.
+      committed = committed.withUsedMs(nowMs);
+    }
     Pending pending = get(key);
     if (pending != null
         && (pending.change.entry().isExpiredAt(nowMs) || !layout.accepts(pending.change.entry()))) {
