@@ -211,13 +211,7 @@ final class Ancestry {
         continue;
       }
       if (old != null && previous != null && tables.sizeLimit(scope) >= previous.sizeLimit(scope)) {
-        certain &=
-            expectEntriesOf(
-                old,
-                mirror,
-                member.config.nowMs()
-                    - TimeUnit.NANOSECONDS.toMillis(
-                        member.runtime.nanoTime() - previous.process.closedNanos));
+        expectEntriesOf(previous, old, mirror);
       } else if (base != null) {
         for (SessionRecord record : base.records().records(scope)) {
           StickEntry entry =
@@ -237,35 +231,30 @@ final class Ancestry {
 
   /**
    * Even a complete transfer skips an entry whose first use in the old process falls into the
-   * transfer. In a busy table, a few missing sessions that the old process never used are therefore
-   * restored.
-   *
-   * @return false if a ban may have been skipped, so that the other balancers must confirm the
-   *     losses
+   * transfer. In a busy table, a few missing entries that the old process never used are therefore
+   * suspect.
    */
-  private boolean expectEntriesOf(TableMirror old, TableMirror current, long closedMs) {
+  private void expectEntriesOf(LocalTables earlier, TableMirror old, TableMirror current) {
+    long closedMs =
+        member.config.nowMs()
+            - TimeUnit.NANOSECONDS.toMillis(
+                member.runtime.nanoTime() - earlier.process.closedNanos);
     boolean mayHaveSkipped =
         isNewProcess()
             && closedMs - old.lastUseMs < BUSY_TABLE_MS
             && current.size() > old.size() / 2;
-    boolean certain = true;
     for (Iterator<OpaqueKey> keys = old.keys(); keys.hasNext(); ) {
       OpaqueKey key = keys.next();
       LocalEntry missing = current.get(key) == null ? old.get(key) : null;
-      boolean doubtful =
-          mayHaveSkipped && missing != null && !missing.isLive() && missing.entry().hasServer();
       // The previous process may never have read the last writes.
-      boolean unconfirmed =
-          missing != null && Objects.requireNonNull(previous).out.recentWrites.mayHaveCrossed(key);
-      if (missing != null && !unconfirmed && (!doubtful || missing.entry().mayBeBan())) {
-        certain &= !doubtful;
+      if (missing != null && !earlier.out.recentWrites.mayHaveCrossed(key)) {
+        boolean suspect = mayHaveSkipped && !missing.isLive() && missing.entry().hasServer();
         // A slow transfer may have delivered it since the last read, with the old server ID.
+        LocalEntry.Origin origin = missing.isLive() ? LocalEntry.Origin.READ : missing.origin();
         expect(
-            current,
-            missing.isLive() ? new LocalEntry(missing.entry(), LocalEntry.Origin.READ) : missing);
+            current, new LocalEntry(missing.entry(), suspect ? LocalEntry.Origin.SUSPECT : origin));
       }
     }
-    return certain;
   }
 
   private void expect(TableMirror mirror, LocalEntry missing) {

@@ -394,8 +394,11 @@ final class Observer {
           || (doubtful && unverified)) {
         return Observation.Cause.NOT_STORED;
       }
-      return doubtful || usedMs <= evictedAndEvictableMs[1]
-          ? Observation.Cause.CLEARED_OR_EVICTED
+      if (doubtful || usedMs <= evictedAndEvictableMs[1]) {
+        return Observation.Cause.CLEARED_OR_EVICTED;
+      }
+      return missing.origin() == LocalEntry.Origin.SUSPECT
+          ? Observation.Cause.CLEARED_OR_SKIPPED
           : Observation.Cause.CLEARED;
     }
   }

@@ -41,9 +41,11 @@ public sealed interface Observation {
   enum Cause {
     /** Nothing but {@code clear table}. */
     CLEARED,
+    /** That, or a reload's transfer that skipped an entry in use. */
+    CLEARED_OR_SKIPPED,
     /** A full table has certainly made room. */
     EVICTED,
-    /** Either of the two. */
+    /** Either {@code clear table} or an eviction. */
     CLEARED_OR_EVICTED,
     /** The entry may never have reached this process, or does not fit into its table. */
     NOT_STORED

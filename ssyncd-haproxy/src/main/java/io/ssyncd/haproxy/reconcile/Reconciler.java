@@ -274,7 +274,8 @@ public final class Reconciler {
 
   private Action judgeLoss(Observation.Lost lost, StickEntry held) {
     LocalEntry local = lost.local();
-    boolean changedSince = !held.hasSameDecisionsAs(local.entry()) && local.hasTrustedServer();
+    boolean changedSince =
+        !held.hasSameDecisionsAs(local.entry()) && !local.entry().hasUnknownServer();
     boolean usedSince =
         local.hasTime() && held.usedMs() > local.entry().usedMs() + LocalEntry.TIME_TOLERANCE_MS;
     boolean alone =
@@ -283,6 +284,12 @@ public final class Reconciler {
         switch (lost.cause()) {
           // Restoring it would evict another entry.
           case EVICTED -> alone ? Action.Effect.EVICT_RECORD : Action.Effect.KEEP;
+          case CLEARED_OR_SKIPPED ->
+              changedSince
+                  ? Action.Effect.WRITE
+                  : held.mayBeBan()
+                      ? Action.Effect.CONFIRM_LOSS
+                      : Action.Effect.CONFIRM_LOSS_AND_WRITE;
           case NOT_STORED -> Action.Effect.WRITE;
           case CLEARED_OR_EVICTED -> alone ? Action.Effect.DELETE_RECORD : Action.Effect.WRITE;
           case CLEARED ->

@@ -15,6 +15,7 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import java.lang.reflect.Proxy;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -119,6 +120,9 @@ final class HaproxyProxies implements ProxyKind {
     /** When a process last started empty. */
     long startedMs;
 
+    /** When the daemon's data directory was last deleted, or -1. */
+    long wipedMs = -1;
+
     private long daemonEndedMs = -1;
 
     private final Simulator simulator;
@@ -195,6 +199,11 @@ final class HaproxyProxies implements ProxyKind {
     @Override
     public List<EndpointFactory> endpoints(SimulatedRuntime daemon, Path dataDirectory) {
       return List.of(haproxy.endpointsFor(daemon, activeActive));
+    }
+
+    @Override
+    public void onDataDirectoryWiped() {
+      wipedMs = simulator.nanos() / 1_000_000;
     }
 
     @Override

@@ -365,6 +365,22 @@ final class StickTableWorkload {
           }
         }
       }
+      for (Balancer each : balancers) {
+        boolean involved = action == Action.CLEAR_ALL || (changesOneProxy && each.equals(actor));
+        if (involved
+            && !done
+            && each.wipedMs >= 0
+            && each.wipedMs >= inQuorumMs[each.index] - SETTLE_MS) {
+          limit = Exemption.BASE_LOST;
+        }
+        if (!activeActive
+            && action == Action.CLEAR_ALL
+            && !done
+            && settled.tag() == 0
+            && daemonDownMs[each.index] >= beganMs) {
+          limit = Exemption.SESSION_RESTORED_ON_STANDBY;
+        }
+      }
       if (action == Action.CLEAR_ALL
           && !done
           && balancers.stream()

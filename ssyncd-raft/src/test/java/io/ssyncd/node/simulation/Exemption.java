@@ -31,6 +31,15 @@ public enum Exemption {
    */
   CLEAR_HIDDEN_BY_RESTART,
 
+  /** limitations.md: a member without its data directory cannot tell what HAProxy has changed. */
+  BASE_LOST,
+
+  /**
+   * haproxy.md, "Lift a ban": a standby restores a cleared session at once, and a restart forgets
+   * why.
+   */
+  SESSION_RESTORED_ON_STANDBY,
+
   /** guarantees.md: without a quorum, a host restores only its own replica, which can be old. */
   REPLICA_OUTDATED,
 

@@ -223,6 +223,7 @@ final class Host implements VipWatch.HostNetworkState {
     errorWithLeader = null;
     lastIndexAtProxyStart = 0;
     delete(dataDirectory);
+    proxy.onDataDirectoryWiped();
   }
 
   void startProxy() {

@@ -64,5 +64,7 @@ public interface ProxyKind {
 
     /** Closes the sockets of a daemon that has exited or was killed. */
     void onDaemonEnded();
+
+    default void onDataDirectoryWiped() {}
   }
 }
