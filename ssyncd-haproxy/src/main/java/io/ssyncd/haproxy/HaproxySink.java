@@ -106,6 +106,23 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     }
     TableView state = member.replica();
     notifiedIndex = state == null || !member.proposer.isCaughtUp() ? 0 : state.appliedIndex();
+    if (mutations.size() <= MAX_KEYS_WITHOUT_BLOCKING && mutations.stream().anyMatch(this::isBan)) {
+      link.requestMark();
+    }
+  }
+
+  private boolean isBan(Mutation mutation) {
+    LocalTables tables = link.tables();
+    TableLayout layout = tables == null ? null : tables.layout(mutation.scope());
+    if (layout == null
+        || !(mutation instanceof Mutation.Put put)
+        || (layout.storesServer && layout.valueCount <= 1)) {
+      return false;
+    }
+    StickEntry entry = StickEntryCodec.decode(put.session(), layout);
+    return entry != null
+        && (layout.valueCount == 0
+            || entry.differsInABan(StickEntry.blank(entry.key(), entry.layout(), 0)));
   }
 
   @Override

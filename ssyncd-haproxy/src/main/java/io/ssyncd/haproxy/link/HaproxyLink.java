@@ -350,6 +350,14 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
     writeDueKeys();
   }
 
+  /** Saves the base for the next daemon as soon as the applied changes are written. */
+  public void requestMark() {
+    PeerConnection current = connection;
+    if (current != null) {
+      current.requestMark();
+    }
+  }
+
   void writeDueKeys() {
     PeerConnection current = connection;
     if (current != null && !member.due.isEmpty()) {

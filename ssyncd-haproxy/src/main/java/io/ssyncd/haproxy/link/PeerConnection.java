@@ -130,9 +130,14 @@ final class PeerConnection {
       if ((ticked || session.completedReads() > readsBefore) && !writing) {
         whileIdle.run();
       }
-      unsent = send(KEYS_PER_TURN);
       long now = nanoTime();
-      waitNanos = nextTickNanos - now;
+      waitNanos =
+          Math.min(
+              nextTickNanos - now,
+              writing || !session.isReady()
+                  ? Long.MAX_VALUE
+                  : periodicWork.mark.startIfRequested(now));
+      unsent = send(KEYS_PER_TURN);
       boolean idle = !writing && !session.isReading();
       // A new connection would forget which entries the transfer has damaged.
       if (idle && !session.tables.transfers.isChecking() && session.recovery.needsReconnect(now)) {
@@ -279,6 +284,12 @@ final class PeerConnection {
     periodicWork.run(writing);
     nextTickNanos = nanoTime() + TICK_NANOS;
     return true;
+  }
+
+  /** Thread-safe. */
+  void requestMark() {
+    periodicWork.mark.request();
+    wakeUp();
   }
 
   /** Saves the base for the next daemon, unless that would have to wait. */

@@ -2,13 +2,22 @@ package io.ssyncd.haproxy.link;
 
 import io.ssyncd.table.TableView;
 import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Saves the log index up to which HAProxy has all records, so that the next daemon has a base for
  * each entry; see {@link Ancestry}. Guarded by the connection's lock.
  */
 final class SyncMark {
+  /** Spaces the marks that follow bans, and the attempts while a write is outstanding. */
+  private static final long MIN_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+
   private final LocalTables tables;
+
+  /** Whether the next mark should not wait for the tick. */
+  private volatile boolean requested;
+
+  private long notBeforeNanos;
 
   /** The sink has been told of every entry up to this index, because a tick has passed since. */
   private long appliedAtLastTick;
@@ -19,10 +28,36 @@ final class SyncMark {
 
   SyncMark(LocalTables tables) {
     this.tables = tables;
+    this.notBeforeNanos = tables.member.runtime.nanoTime();
+  }
+
+  /**
+   * Thread-safe. Without a ban in the base, lifting it after a crash of the daemon would go
+   * unnoticed.
+   */
+  void request() {
+    requested = true;
+  }
+
+  /** Starts a requested mark, and returns the nanoseconds until the next attempt. */
+  long startIfRequested(long nowNanos) {
+    if (requested && nowNanos - notBeforeNanos >= 0) {
+      notBeforeNanos = nowNanos + MIN_INTERVAL_NANOS;
+      requested = false;
+      long index = findIndex();
+      if (index < 0) {
+        requested = true;
+      } else {
+        candidate = index;
+        barrier = tables.out.sendBarrier();
+      }
+    }
+    return requested ? notBeforeNanos - nowNanos : Long.MAX_VALUE;
   }
 
   /** Call before the tick's barrier, unless a write is running. */
   void onTick() {
+    requested = false;
     TableView state = tables.member.replica();
     candidate = findIndex();
     appliedAtLastTick =

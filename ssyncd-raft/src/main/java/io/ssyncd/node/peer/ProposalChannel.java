@@ -86,8 +86,8 @@ public interface ProposalChannel {
   CompletableFuture<Boolean> propose(long basis, List<SessionRecord> proposals);
 
   /**
-   * Saves for the next daemon that the proxy has all records up to an index. Call at most twice a
-   * second. A failure to save only leaves the previous mark in place.
+   * Saves for the next daemon that the proxy has all records up to an index. Call at most 50 times
+   * a second. A failure to save only leaves the previous mark in place.
    *
    * <p>Pass the highest true index, and mark again when the applied index has risen, even if no
    * record has changed. A snapshot after the index can otherwise leave the next daemon no view.
