@@ -58,9 +58,18 @@ public record StickChange(
     return moves ? merged.withServerOf(entry) : merged;
   }
 
-  /** Returns whether a record that the cluster lacks was deleted after this change was made. */
-  public boolean isVoidedBy(long droppedMs) {
-    return droppedMs >= voidFromMs && !(base == null ? entry : base).isExpiredAt(droppedMs);
+  /**
+   * Returns whether the key's last deletion has ended this change.
+   *
+   * @param recreated whether the key has a record again, which only a later use may change
+   */
+  public boolean isVoidedBy(TableView state, boolean recreated) {
+    long droppedMs =
+        voidFromMs == NEVER_VOID
+            ? Staleness.NEVER
+            : state.droppedAtMs(entry.key()).orElse(Staleness.NEVER);
+    return droppedMs >= (recreated ? Math.max(voidFromMs, entry.usedMs()) : voidFromMs)
+        && !(base == null ? entry : base).isExpiredAt(droppedMs);
   }
 
   /** Converts this change to the layout of an entry, which supplies the fields that it lacks. */
@@ -74,11 +83,12 @@ public record StickChange(
             voidFromMs);
   }
 
-  /** Makes this change a move away from another entry's server. */
-  public StickChange leaving(StickEntry other) {
+  /** Makes this change a move away from a server. */
+  public StickChange leaving(Bytes server) {
     StickEntry from =
         base == null ? StickEntry.blank(entry.key(), entry.layout(), entry.usedMs()) : base;
-    return new StickChange(entry, from.withServerOf(other), assertive, voidFromMs);
+    StickEntry left = new StickEntry(from.key(), from.layout(), from.usedMs(), server, from.values);
+    return new StickChange(entry, from.withServerOf(left), assertive, voidFromMs);
   }
 
   public OpaqueRecord encode() {
@@ -128,12 +138,9 @@ public record StickChange(
           ? new Mutation.Delete(proposal.key(), proposal.value().equals(EVICTION))
           : null;
     }
-    StickChange change = decode(proposal, leaderLayout);
     StickEntry held = StickEntryCodec.decode(record, leaderLayout);
-    if (record == null
-        ? change.voidFromMs != NEVER_VOID
-            && change.isVoidedBy(state.droppedAtMs(proposal.key()).orElse(Staleness.NEVER))
-        : held == null) {
+    StickChange change = decode(proposal, leaderLayout, held);
+    if ((record != null && held == null) || change.isVoidedBy(state, record != null)) {
       return null;
     }
     StickEntry result = change.entry;
@@ -151,6 +158,11 @@ public record StickChange(
 
   /** Throws the same exceptions as {@code Varint.read} if the proposal is malformed. */
   public static StickChange decode(OpaqueRecord proposal, @Nullable TableLayout likelyLayout) {
+    return decode(proposal, likelyLayout, null);
+  }
+
+  private static StickChange decode(
+      OpaqueRecord proposal, @Nullable TableLayout likelyLayout, @Nullable StickEntry held) {
     ByteBuffer from = ByteBuffer.wrap(proposal.value().toArray());
     TableLayout layout = StickEntryCodec.readLayout(from, likelyLayout);
     long usedMs = proposal.usedMs();
@@ -161,11 +173,20 @@ public record StickChange(
             ? StickEntryCodec.readData(proposal.key(), layout, usedMs, from).withUsedMs(baseUsedMs)
             : null;
     if (base == null || !from.hasRemaining()) {
-      // The sender runs 1.3.0, so its decisions have no versions yet.
+      // The sender runs 1.3.0, which has no versions. Its change must not look older than the
+      // record, or its counts would never rise again after a reset.
       Observation.Changed change =
           new Observation.Changed(
               entry, base == null ? Base.ABSENT : Base.kept(base, true), usedMs, true);
-      return new StickChange(ValueMerge.mergeLocal(change, null), base, false, NEVER_VOID);
+      StickEntry known =
+          held == null || held.isExpiredAt(usedMs) || !layout.accepts(held)
+              ? null
+              : held.convertTo(layout, entry);
+      return new StickChange(
+          ValueMerge.mergeLocal(change, known).withServerOf(entry),
+          known == null ? base : known.withServerOf(base),
+          false,
+          NEVER_VOID);
     }
     int flags = from.get();
     long voidFromMs = (flags & VOIDABLE) == 0 ? NEVER_VOID : usedMs - Varint.read(from);

@@ -229,7 +229,7 @@ public final class ChangeProposer {
   private static StickChange toShare(PendingChanges.Pending changes, PendingChanges.View before) {
     StickEntry held = before.replicated().entry();
     return held != null && changes.left.contains(held.server())
-        ? changes.change.leaving(held)
+        ? changes.change.leaving(held.server())
         : changes.change;
   }
 
@@ -266,10 +266,8 @@ public final class ChangeProposer {
     }
     PendingChanges.View view = pending.view(key, entry.layout(), entry, record, isCaughtUp());
     StickEntry held = view.replicated().entry();
-    if (held == null
-        && new StickChange(
-                entry, change.base(), false, Math.min(change.voidFromMs(), entry.usedMs()))
-            .isVoidedBy(view.replicated().droppedMs())) {
+    if (new StickChange(entry, change.base(), false, Math.min(change.voidFromMs(), entry.usedMs()))
+        .isVoidedBy(state(), /* recreated= */ held != null)) {
       return null;
     }
     StickEntry wanted = PendingChanges.applyShared(view, held, change, assignedMs);
@@ -309,6 +307,9 @@ public final class ChangeProposer {
       PendingChanges.Pending changes = pending.get(key);
       if (changes != null) {
         visitor.accept(changes.change, changes.assignedMs);
+        // The member may have any of the servers that the client has left.
+        changes.left.forEach(
+            server -> visitor.accept(changes.change.leaving(server), changes.assignedMs));
       }
     }
   }
@@ -398,10 +399,23 @@ public final class ChangeProposer {
   private void makeDue(List<OpaqueKey> keys, long now) {
     for (OpaqueKey key : keys) {
       PendingChanges.Pending changes = pending.get(key);
-      if (changes != null && !dropIfSettled(key, changes)) {
+      if (changes != null && !dropIfSettled(key, changes) && !awaitsErasure(key, changes, now)) {
         schedule.add(key, now, now);
       }
     }
+  }
+
+  /**
+   * Keeps a change that a deletion has ended, without proposing it again. The reconciler drops it,
+   * because it must know of it to erase the entry. Without a table in HAProxy, the change expires.
+   */
+  private boolean awaitsErasure(OpaqueKey key, PendingChanges.Pending changes, long now) {
+    if (state().get(key) != null || !changes.change.isVoidedBy(state(), /* recreated= */ false)) {
+      return false;
+    }
+    listener.onOutdated(key);
+    schedule.deferAdopted(key, now, ADOPTION_DELAY_NANOS);
+    return true;
   }
 
   /** Drops a change that has expired, or that the record shows already. */
@@ -536,15 +550,13 @@ public final class ChangeProposer {
     PendingChanges.Pending changes = sent.pending();
     StickEntry entry = changes.change.entry();
     StickEntry record = recordOf(key, entry.layout());
-    boolean voided = record == null && pending.isVoid(changes);
-    if (voided) {
-      // The reconciler drops the change, because it must know of it to erase the entry.
-      listener.onOutdated(key);
-    }
     long now = runtime.nanoTime();
+    if (record == null && awaitsErasure(key, changes, now)) {
+      return;
+    }
     boolean leftItsOwnServer = record != null && changes.left.contains(record.server());
-    if (voided || !changes.change.equals(sent.change()) || leftItsOwnServer) {
-      if (!voided && (leftItsOwnServer || !entry.hasSameDecisionsAs(sent.change().entry()))) {
+    if (!changes.change.equals(sent.change()) || leftItsOwnServer) {
+      if (leftItsOwnServer || !entry.hasSameDecisionsAs(sent.change().entry())) {
         schedule.add(key, now, now);
       } else {
         schedule.deferCounters(key, now);

@@ -38,7 +38,12 @@ final class PendingChanges {
     /** When the entry got its server. Of two uncommitted servers, the earlier one wins. */
     long assignedMs;
 
-    /** The uncommitted servers that a local move has replaced. Any of them may yet be committed. */
+    /**
+     * Whether the server is that of an assertive use, so that no earlier assignment replaces it.
+     */
+    boolean asserted;
+
+    /** The uncommitted servers that a move has replaced. Any of them may yet be committed. */
     List<Bytes> left = List.of();
 
     /** Whether this balancer has made any of the changes itself. */
@@ -104,7 +109,7 @@ final class PendingChanges {
       byKey.remove(key);
       pending = null;
     }
-    boolean voided = pending != null && record == null && isVoid(pending);
+    boolean voided = pending != null && pending.change.isVoidedBy(state.get(), record != null);
     if (voided) {
       byKey.remove(key);
     } else if (pending != null) {
@@ -135,17 +140,10 @@ final class PendingChanges {
             voided));
   }
 
-  /** Call only if the key has no record. */
-  boolean isVoid(Pending pending) {
-    StickChange change = pending.change;
-    return change.voidFromMs() != StickChange.NEVER_VOID
-        && change.isVoidedBy(state.get().droppedAtMs(change.entry().key()).orElse(Staleness.NEVER));
-  }
-
   /** Returns the change to apply to the given record. */
   static StickChange changeOf(Pending pending, @Nullable StickEntry committed) {
     return committed != null && pending.left.contains(committed.server())
-        ? pending.change.leaving(committed)
+        ? pending.change.leaving(committed.server())
         : pending.change;
   }
 
@@ -163,19 +161,21 @@ final class PendingChanges {
             assertive,
             decision || committed == null ? StickChange.NEVER_VOID : committed.usedMs(),
             wanted.usedMs());
+    recordMove(view, pending, wanted);
+    pending.asserted |= assertive;
+    pending.own = true;
+    return pending;
+  }
+
+  private static void recordMove(View view, Pending pending, StickEntry wanted) {
     StickEntry before = view.replicated().entry();
     if (before != null
         && before.hasServer()
         && !before.server().equals(wanted.server())
         && view.pending() != null) {
       pending.left =
-          Stream.concat(pending.left.stream(), Stream.of(before.server()))
-              .filter(server -> !server.equals(wanted.server()))
-              .distinct()
-              .toList();
+          Stream.concat(pending.left.stream(), Stream.of(before.server())).distinct().toList();
     }
-    pending.own = true;
-    return pending;
   }
 
   /**
@@ -194,7 +194,7 @@ final class PendingChanges {
     Pending pending = view.pending();
     if (pending == null
         || (committed != null && committed.hasServer())
-        || pending.left.contains(entry.server())) {
+        || (pending.left.contains(entry.server()) && entry.usedMs() <= pending.assignedMs)) {
       return merged.withServerOf(held);
     }
     boolean earlier =
@@ -203,10 +203,7 @@ final class PendingChanges {
             : entry.server().compareTo(held.server()) < 0;
     StickEntry base = pending.change.base();
     boolean superseded = base != null && base.server().equals(entry.server());
-    return earlier
-            && !superseded
-            && !pending.change.assertive()
-            && (pending.left.isEmpty() || !pending.own)
+    return earlier && !superseded && !pending.asserted && pending.left.isEmpty()
         ? merged.withServerOf(entry)
         : merged;
   }
@@ -214,7 +211,14 @@ final class PendingChanges {
   /** Records the result of {@link #applyShared}. */
   Pending addShared(View view, StickEntry wanted, StickChange change, long assignedMs) {
     long madeMs = Math.min(change.voidFromMs(), change.entry().usedMs());
-    return merge(view, wanted, /* assertive= */ false, madeMs, assignedMs);
+    Pending pending = merge(view, wanted, /* assertive= */ false, madeMs, assignedMs);
+    StickEntry before = view.replicated().entry();
+    StickEntry base = change.base();
+    if (before != null && base != null && base.server().equals(before.server())) {
+      recordMove(view, pending, wanted);
+    }
+    pending.asserted |= change.assertive() && wanted.server().equals(change.entry().server());
+    return pending;
   }
 
   private static Pending merge(
@@ -228,6 +232,10 @@ final class PendingChanges {
     StickChange earlier = pending.change;
     boolean sameServer = earlier.entry().server().equals(wanted.server());
     pending.assignedMs = sameServer ? pending.assignedMs : assignedMs;
+    pending.asserted &= sameServer;
+    if (pending.left.contains(wanted.server())) {
+      pending.left = pending.left.stream().filter(each -> !each.equals(wanted.server())).toList();
+    }
     // A mere use of another balancer's uncommitted entry is no decision of this one.
     boolean keepsFate =
         voidFromMs == StickChange.NEVER_VOID
