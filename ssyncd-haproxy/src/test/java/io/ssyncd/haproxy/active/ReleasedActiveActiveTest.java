@@ -39,6 +39,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -66,7 +67,57 @@ class ReleasedActiveActiveTest {
   @ParameterizedTest
   @MethodSource(EarlierReleases.SINCE_1_2_0)
   void sendsTheSameBytes(String release) throws Exception {
-    assertThat(encodeSamples()).containsAllEntriesOf(RecordedBytes.read(release, FILE));
+    Map<String, Bytes> samples = encodeSamples();
+    RecordedBytes.read(release, FILE)
+        .forEach(
+            (name, recorded) -> {
+              if (name.startsWith("proposal-")) {
+                assertThat(samples.get(name).toArray()).as(name).startsWith(recorded.toArray());
+              } else {
+                assertThat(samples.get(name)).as(name).isEqualTo(recorded);
+              }
+            });
+  }
+
+  /** Release 1.3.0 reads the entry, the base's age and the base, and ignores what follows. */
+  @ParameterizedTest
+  @MethodSource("io.ssyncd.testkit.release.EarlierReleases#releasesSince130")
+  void versionsOnlyFollowWhatAnEarlierReleaseReads(String release) throws IOException {
+    Map<String, Bytes> recorded = RecordedBytes.read(release, FILE);
+    StickEntry before = BEFORE.withValues(BEFORE.values, new long[] {NOW_MS - 1000});
+    StickEntry after = AFTER.withValues(AFTER.values, new long[] {NOW_MS});
+    assertThat(StickEntryCodec.encode(after).value().toArray())
+        .startsWith(recorded.get("entry").toArray());
+    assertThat(new StickChange(after, before, true, NOW_MS - 1000).encode().value().toArray())
+        .startsWith(recorded.get("proposal-change").toArray());
+
+    // A missing base reads as one without a server and values.
+    ByteBuffer rest =
+        ByteBuffer.wrap(new StickChange(after, null, true, NOW_MS).encode().value().toArray())
+            .position(recorded.get("proposal-new").length());
+    assertThat(StickEntryCodec.readData(KEY, STICKY, NOW_MS, rest).isBlank()).isTrue();
+  }
+
+  @Test
+  void aCountWithoutVersionsRisesAgainAfterAReset() {
+    TableLayout layout = TestEntries.layout(DataType.GPC0);
+    StickEntry reset = TestEntries.entry(layout, NOW_MS - 1000, "", 0);
+    Bytes counted = StickEntryCodec.encode(TestEntries.entry(layout, NOW_MS, "", 1)).value();
+    ByteBuffer proposal = ByteBuffer.allocate(counted.length() + Long.BYTES + 2);
+    counted.writeTo(proposal);
+    StickEntryCodec.writeData(Bytes.EMPTY, reset, proposal.putLong(1000));
+
+    Mutation decision =
+        decide(
+            Bytes.of(proposal.array()),
+            StickEntryCodec.encode(reset.withValues(reset.values, new long[] {NOW_MS - 1000})));
+
+    assertThat(describe(decision)).isEqualTo("gpc0=1 at " + NOW_MS);
+  }
+
+  private static String describe(@Nullable Mutation put) {
+    StickEntry entry = StickEntryCodec.decode(((Mutation.Put) put).session(), null);
+    return entry.describeData() + " at " + entry.usedMs();
   }
 
   @ParameterizedTest
@@ -74,9 +125,12 @@ class ReleasedActiveActiveTest {
   void acceptsProposals(String release) throws IOException {
     Map<String, Bytes> recorded = RecordedBytes.read(release, FILE);
     OpaqueRecord held = StickEntryCodec.encode(BEFORE);
-    Mutation put = new Mutation.Put(new OpaqueRecord(KEY, NOW_MS, recorded.get("entry")));
-    assertThat(decide(recorded.get("proposal-new"), null)).isEqualTo(put);
-    assertThat(decide(recorded.get("proposal-change"), held)).isEqualTo(put);
+    String after = "server=web2 gpt0=2 at " + NOW_MS;
+    assertThat(describe(decide(recorded.get("proposal-new"), null))).isEqualTo(after);
+    assertThat(describe(decide(recorded.get("proposal-change"), held))).isEqualTo(after);
+    assertThat(describe(decide(recorded.get("proposal-new"), held)))
+        .as("a new entry yields to the record")
+        .isEqualTo("server=web1 gpt0=1 at " + NOW_MS);
     assertThat(decide(Bytes.EMPTY, held)).as("an expiry").isEqualTo(new Mutation.Delete(KEY));
   }
 
@@ -95,10 +149,7 @@ class ReleasedActiveActiveTest {
 
   private static @Nullable Mutation decide(Bytes proposal, @Nullable OpaqueRecord held) {
     return StickChange.decide(
-        new OpaqueRecord(KEY, NOW_MS, proposal),
-        held,
-        new InMemoryReplicatedState().table(),
-        STICKY);
+        new OpaqueRecord(KEY, NOW_MS, proposal), held, new InMemoryReplicatedState().table(), null);
   }
 
   private static Map<String, Bytes> encodeSamples() throws Exception {

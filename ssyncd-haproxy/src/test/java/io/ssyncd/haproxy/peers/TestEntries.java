@@ -22,12 +22,16 @@ public final class TestEntries {
 
   /** The types must be in ascending order, and must not be arrays. */
   public static TableLayout layout(DataType... types) {
+    return layout(EXPIRE_MS, types);
+  }
+
+  public static TableLayout layout(int expireMs, DataType... types) {
     long bits = 0;
     for (DataType type : types) {
       bits |= 1L << type.bit;
     }
     ByteBuffer to = ByteBuffer.allocate(256);
-    for (long number : new long[] {KeyType.STRING.code, 33, bits, EXPIRE_MS}) {
+    for (long number : new long[] {KeyType.STRING.code, 33, bits, expireMs}) {
       Varint.write(number, to);
     }
     for (DataType type : types) {
