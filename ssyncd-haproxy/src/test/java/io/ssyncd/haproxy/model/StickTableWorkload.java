@@ -367,10 +367,10 @@ final class StickTableWorkload {
       }
       for (Balancer each : balancers) {
         boolean involved = action == Action.CLEAR_ALL || (changesOneProxy && each.equals(actor));
-        if (involved
-            && !done
-            && each.wipedMs >= 0
-            && each.wipedMs >= inQuorumMs[each.index] - SETTLE_MS) {
+        boolean wiped = each.wipedMs >= 0 && each.wipedMs >= inQuorumMs[each.index] - SETTLE_MS;
+        boolean neverMarked =
+            each.startedMs >= inQuorumMs[each.index] - 1000 && daemonDownMs[each.index] >= beganMs;
+        if (involved && !done && (wiped || neverMarked)) {
           limit = Exemption.BASE_LOST;
         }
         if (!activeActive

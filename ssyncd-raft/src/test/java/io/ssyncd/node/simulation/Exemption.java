@@ -31,7 +31,7 @@ public enum Exemption {
    */
   CLEAR_HIDDEN_BY_RESTART,
 
-  /** limitations.md: a member without its data directory cannot tell what HAProxy has changed. */
+  /** limitations.md: a daemon that starts without a base cannot tell what HAProxy has changed. */
   BASE_LOST,
 
   /**
