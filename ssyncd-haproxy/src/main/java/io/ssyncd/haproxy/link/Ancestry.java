@@ -51,6 +51,9 @@ final class Ancestry {
 
   private final long interruptedNanos;
 
+  /** Whether the previous connection had the process that the bases describe. */
+  private final boolean followsSameProcess;
+
   /** Null until the admin socket has been asked about the transfer. */
   private @Nullable Boolean kept;
 
@@ -62,10 +65,12 @@ final class Ancestry {
       fallback = Base.UNKNOWN;
       unbroken = false;
       interruptedNanos = 0;
+      followsSameProcess = false;
       return;
     }
     Ancestry earlier = predecessor.ancestry;
     boolean settled = predecessor.isWritten() && earlier.previous == null && !earlier.stored;
+    followsSameProcess = settled || !earlier.isNewProcess();
     boolean empty = !settled && earlier.startedEmpty();
     previous = settled ? predecessor : empty ? null : earlier.previous;
     stored = !settled && !empty && earlier.stored;
@@ -109,7 +114,7 @@ final class Ancestry {
     SyncedReplica base = storedBase();
     Bytes identity =
         base != null ? base.note() : previous == null ? Bytes.EMPTY : previous.process.identity();
-    return !(previous != null && tables.process.reconnected)
+    return !(followsSameProcess && tables.process.reconnected)
         && (identity.length() == 0 || !identity.equals(tables.process.identity()));
   }
 

@@ -10,6 +10,7 @@ import io.ssyncd.haproxy.reconcile.RecentAssignments;
 import io.ssyncd.haproxy.reconcile.Reconciler;
 import io.ssyncd.haproxy.share.ChangeProposer;
 import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.OpaqueKey;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -275,6 +276,11 @@ final class EntryReconciler implements Reconciler.Facts {
             && effect != Action.Effect.KEEP
             && effect != Action.Effect.EVICT_RECORD
             && member.cleared.size() < member.config.maxMirroredEntries();
+    // A lone balancer would confirm its own doubt.
+    PeerEndpoints peers = member.peers;
+    counts &=
+        lost.cause() != Observation.Cause.CLEARED_OR_SKIPPED
+            || (peers != null && !peers.otherBalancers().isEmpty());
     if (counts) {
       member.cleared.add(
           version,

@@ -52,8 +52,10 @@ final class Erasures {
   private volatile int size;
 
   synchronized void add(OpaqueKey key, Reason reason, long decisions) {
-    queued.put(key, REASONS.indexOf(reason), decisions);
-    count();
+    if (reason == Reason.DELETED || queued.get(key) == null) {
+      queued.put(key, REASONS.indexOf(reason), decisions);
+      count();
+    }
   }
 
   private void count() {
@@ -68,7 +70,10 @@ final class Erasures {
     synchronized (this) {
       OpaqueKey key = reported.key();
       Erasure erasure =
-          Optional.ofNullable(queued.get(key)).map(Erasures::unpack).orElse(running.get(key));
+          Optional.ofNullable(queued.get(key))
+              .map(Erasures::unpack)
+              .filter(each -> each.reason() == Reason.DELETED)
+              .orElse(running.get(key));
       boolean deleted = erasure != null && erasure.reason() == Reason.DELETED;
       if ((deleted && erasure != null && erasure.decisions() == reported.hashOfDecisions())
           || ((deleted || inUse.contains(key)) && reported.isBlank())) {

@@ -23,7 +23,7 @@ final class ExpirySweep {
   /** How far a sweep looks ahead while the replicated state does not change. */
   private static final long IDLE_LEAD_MS = 10_000;
 
-  /** Bounds the time for which one sweep delays live updates. */
+  /** Bounds the time for which the sweep of one table delays live updates. */
   private static final int MAX_RECORDS = 30_000;
 
   private final LocalTables tables;
@@ -46,26 +46,26 @@ final class ExpirySweep {
       return;
     }
     boolean deletes = member.proposer.isLeader() && member.proposer.isCaughtUp();
-    AtomicInteger budget = new AtomicInteger(MAX_RECORDS);
     for (Scope scope : state.counts().keySet()) {
       if (scope.kind() == Kind.HAPROXY) {
+        AtomicInteger budget = new AtomicInteger(MAX_RECORDS);
         state.visitExpiryCandidates(
             scope,
             horizonMs,
             ExpirySweep::lifetimeMs,
             record -> {
               StickEntry entry = StickEntryCodec.decode(record, tables.layout(scope));
-              return entry == null
-                  || !entry.isExpiredAt(horizonMs)
-                  || !sweep(entry, nowMs, deletes)
-                  || budget.decrementAndGet() > 0;
+              if (entry == null || !entry.isExpiredAt(horizonMs)) {
+                return true;
+              }
+              sweep(entry, nowMs, deletes);
+              return budget.decrementAndGet() > 0;
             });
       }
     }
   }
 
-  /** Returns whether the record needed any work. */
-  private boolean sweep(StickEntry record, long nowMs, boolean deletes) {
+  private void sweep(StickEntry record, long nowMs, boolean deletes) {
     OpaqueKey key = record.key();
     TableMirror mirror = tables.mirrors.find(key.scope());
     LocalEntry local = mirror == null ? null : mirror.get(key);
@@ -76,7 +76,7 @@ final class ExpirySweep {
         && !record.withUsedMs(usedMs).isExpiredAt(nowMs)
         && !member.cleared.isAbsent(key)) {
       tables.reconciler.renew(record, local, usedMs);
-      return !member.proposer.isStuck();
+      return;
     }
     if (mirror != null
         && local != null
@@ -89,14 +89,12 @@ final class ExpirySweep {
             && local.isUnreported()
             && !local.entry().isExpiredAt(nowMs)
             && local.entry().usedMs() > record.usedMs();
-    if (!deletes
-        || awaitsReconciliation
-        || !record.isExpiredAt(nowMs - LocalEntry.TIME_TOLERANCE_MS)) {
-      return false;
+    if (deletes
+        && !awaitsReconciliation
+        && record.isExpiredAt(nowMs - LocalEntry.TIME_TOLERANCE_MS)) {
+      // If the queue is full, the next sweep finds the record again.
+      boolean unused = member.proposer.remove(key, record.usedMs(), /* evicted= */ false);
     }
-    // If the queue is full, the next sweep finds the record again.
-    boolean unused = member.proposer.remove(key, record.usedMs(), /* evicted= */ false);
-    return true;
   }
 
   /** Looks ahead while the state does not change, so that an idle member can skip most sweeps. */

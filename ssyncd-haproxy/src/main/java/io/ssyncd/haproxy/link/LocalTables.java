@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,7 +37,11 @@ public final class LocalTables {
   private final Set<Scope> tablesWithLostEntries = ConcurrentHashMap.newKeySet();
   private volatile boolean written;
   private volatile boolean closed;
-  private volatile boolean diverged;
+
+  /** Counts the requests for a full write that no completed one has served. */
+  private final AtomicLong requestedFullWrites = new AtomicLong();
+
+  private long requestsAtStart;
   private boolean fullWriteStarted;
   private boolean fullWriteRunning;
   private boolean resumingRefill;
@@ -187,25 +192,27 @@ public final class LocalTables {
   }
 
   public boolean needsFullWrite() {
-    return !written || diverged || transfers.needsRepair();
+    return !written || requestedFullWrites.get() > 0 || transfers.needsRepair();
   }
 
   /** Makes the next write a full one. */
   public void requestFullWrite() {
-    diverged = true;
+    requestedFullWrites.incrementAndGet();
   }
 
   /** Call while the {@link PeerWriter} is open and no full read is running. */
   public void onFullWriteStarted() {
     resumingRefill = fullWriteStarted && process.startedEmpty;
     fullWriteStarted = true;
+    requestsAtStart = requestedFullWrites.get();
     fullWriteRunning = true;
     transfers.onFullWriteStarted();
   }
 
   /** Call while the {@link PeerWriter} is open, so that no full read can intervene. */
   public void onFullWriteCompleted() {
-    diverged = false;
+    requestedFullWrites.addAndGet(-requestsAtStart);
+    requestsAtStart = 0;
     tablesWithLostEntries.clear();
     written = true;
     transfers.onFullWriteCompleted();

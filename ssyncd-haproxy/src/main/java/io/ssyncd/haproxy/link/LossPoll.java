@@ -110,7 +110,7 @@ public final class LossPoll implements Runnable {
 
   private void pollAll() throws InterruptedException {
     for (Iterator<OpaqueKey> keys : cleared.keysByTable()) {
-      while (keys.hasNext()) {
+      while (keys.hasNext() && !refused) {
         pollNextKeys(keys);
       }
     }

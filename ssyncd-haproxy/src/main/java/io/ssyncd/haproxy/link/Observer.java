@@ -264,6 +264,9 @@ final class Observer {
         && old.layout().expireMs() > LocalEntry.TIME_TOLERANCE_MS) {
       return Base.ABSENT;
     }
+    if (entry.hasSameDataAs(old)) {
+      return base;
+    }
     Scope scope = entry.key().scope();
     boolean recreated =
         old.hasServer()
@@ -395,7 +398,9 @@ final class Observer {
         return Observation.Cause.NOT_STORED;
       }
       if (doubtful || usedMs <= evictedAndEvictableMs[1]) {
-        return Observation.Cause.CLEARED_OR_EVICTED;
+        return missing.origin() == LocalEntry.Origin.SUSPECT
+            ? Observation.Cause.NOT_STORED
+            : Observation.Cause.CLEARED_OR_EVICTED;
       }
       return missing.origin() == LocalEntry.Origin.SUSPECT
           ? Observation.Cause.CLEARED_OR_SKIPPED

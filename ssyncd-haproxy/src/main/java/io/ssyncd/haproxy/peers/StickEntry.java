@@ -122,6 +122,13 @@ public final class StickEntry {
     return server.length() == 0 || blank(key, layout, usedMs).lacksValueOf(this);
   }
 
+  /** Returns whether the entry has a server, but neither a tag nor a general-purpose count. */
+  public boolean isSession() {
+    return server.length() > 0
+        && !new StickEntry(key, layout, usedMs, server, values)
+            .differsInABan(blank(key, layout, usedMs));
+  }
+
   /** Returns a hash of what {@link #hasSameDecisionsAs} compares. */
   public long hashOfDecisions() {
     long hash = server.hashCode();

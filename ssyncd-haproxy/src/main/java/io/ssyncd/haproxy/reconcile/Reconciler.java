@@ -287,9 +287,9 @@ public final class Reconciler {
           case CLEARED_OR_SKIPPED ->
               changedSince
                   ? Action.Effect.WRITE
-                  : held.mayBeBan()
-                      ? Action.Effect.CONFIRM_LOSS
-                      : Action.Effect.CONFIRM_LOSS_AND_WRITE;
+                  : held.isSession()
+                      ? Action.Effect.CONFIRM_LOSS_AND_WRITE
+                      : Action.Effect.CONFIRM_LOSS;
           case NOT_STORED -> Action.Effect.WRITE;
           case CLEARED_OR_EVICTED -> alone ? Action.Effect.DELETE_RECORD : Action.Effect.WRITE;
           case CLEARED ->
@@ -299,7 +299,7 @@ public final class Reconciler {
                       ? Action.Effect.WRITE
                       // A standby must not lack a session at a failover, but a restored ban would
                       // undo the command.
-                      : mode.letsLeaderConfirmLosses() && !held.mayBeBan()
+                      : mode.letsLeaderConfirmLosses() && held.isSession()
                           ? Action.Effect.CONFIRM_LOSS_AND_WRITE
                           : Action.Effect.CONFIRM_LOSS;
         };
