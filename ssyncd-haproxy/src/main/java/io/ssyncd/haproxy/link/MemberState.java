@@ -105,7 +105,10 @@ public final class MemberState implements ChangeProposer.Listener, DirectReceive
   public void writeAtOnce(List<Mutation> mutations) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Put put && put.session().key().kind() == Kind.HAPROXY) {
-        due.add((OpaqueKey) put.session().key(), /* mayBeBan= */ false);
+        OpaqueKey key = (OpaqueKey) put.session().key();
+        if (!proposer.deferWrite(key)) {
+          due.add(key, /* mayBeBan= */ false);
+        }
       } else if (mutation instanceof Mutation.Delete delete
           && !delete.evicted()
           && delete.key().kind() == Kind.HAPROXY) {

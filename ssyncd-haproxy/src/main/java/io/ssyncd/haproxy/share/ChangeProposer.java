@@ -44,7 +44,7 @@ public final class ChangeProposer {
    * A change that all balancers have received is committed with the others of its period, because
    * only the loss of all hosts would lose it. The periods of all members end together.
    */
-  private static final long COMMIT_PERIOD_MS = 100;
+  private static final long COMMIT_PERIOD_MS = 250;
 
   /** After this time, a balancer proposes another one's change, whose origin may have died. */
   private static final long ADOPTION_DELAY_NANOS = Duration.ofMillis(500).toNanos();
@@ -318,6 +318,19 @@ public final class ChangeProposer {
     return pending.keys();
   }
 
+  /**
+   * Returns whether a key whose record has changed is being proposed. It then needs no write,
+   * because the response reports any other outcome than HAProxy's.
+   */
+  public synchronized boolean deferWrite(OpaqueKey key) {
+    PendingChanges.Pending changes = pending.get(key);
+    if (changes == null || !changes.inFlight || !changes.own || changes.change.base() != null) {
+      return false;
+    }
+    changes.missedWrite = true;
+    return true;
+  }
+
   public synchronized boolean hasPendingChange(OpaqueKey key) {
     return pending.get(key) != null;
   }
@@ -501,7 +514,7 @@ public final class ChangeProposer {
       if (records.isEmpty()) {
         onProgress();
       } else {
-        schedule.onSent(dueNanos, now);
+        schedule.onSent(dueNanos, sent.size(), now);
       }
     }
     setTimer();
@@ -524,7 +537,16 @@ public final class ChangeProposer {
       @Nullable Throwable error) {
     // A purge may have discarded a key's changes, and the key may have new ones.
     sent.entrySet().removeIf(each -> pending.get(each.getKey()) != each.getValue().pending());
-    sent.values().forEach(each -> each.pending().inFlight = false);
+    sent.forEach(
+        (key, each) -> {
+          PendingChanges.Pending changes = each.pending();
+          if (changes.missedWrite
+              && !(Boolean.TRUE.equals(applied) && changes.change.equals(each.change()))) {
+            listener.onOutdated(key);
+          }
+          changes.inFlight = false;
+          changes.missedWrite = false;
+        });
     if (Boolean.TRUE.equals(applied)) {
       schedule.onCommitted(dueNanos);
       sent.forEach(this::onCommitted);

@@ -46,7 +46,12 @@ public final class DirectSender {
 
   private record Change(StickChange change, long assignedMs) {}
 
-  private record Lane(String table, boolean decisions) {}
+  /** Counts one table's decisions, or its other changes, in the current period. */
+  private static final class Lane {
+    long period;
+    int count;
+    boolean flooded;
+  }
 
   /** The numbered messages to one member since it last needed all pending changes. */
   private static final class Stream {
@@ -69,9 +74,13 @@ public final class DirectSender {
   private final ChangeProposer proposer;
   private final List<Change> changes = new ArrayList<>();
   private final Map<OpaqueKey, Long> uses = new LinkedHashMap<>();
-  private final Map<Lane, Integer> changesInPeriod = new HashMap<>();
+  private final Map<String, Lane> decisions = new HashMap<>();
+  private final Map<String, Lane> others = new HashMap<>();
   private final Map<String, Stream> streams = new HashMap<>();
-  private long period;
+
+  /** Whether a change was left to the log since the last tick. */
+  private boolean skipped;
+
   private volatile @Nullable PeerEndpoints peers;
 
   DirectSender(
@@ -103,18 +112,19 @@ public final class DirectSender {
    * @param stuck whether the log cannot deliver it
    */
   synchronized boolean add(StickChange change, long assignedMs, boolean decision, boolean stuck) {
-    if (period != config.nowMs() / PERIOD_MS) {
-      period = config.nowMs() / PERIOD_MS;
-      changesInPeriod.clear();
+    long now = config.nowMs() / PERIOD_MS;
+    Lane lane =
+        (decision ? decisions : others)
+            .computeIfAbsent(change.entry().key().scopeName(), table -> new Lane());
+    if (lane.period != now) {
+      // A flood of new entries continues, so it need not use up the allowance first.
+      lane.flooded = !decision && lane.period == now - 1 && lane.count > MAX_CHANGES_PER_PERIOD;
+      lane.period = now;
+      lane.count = 0;
     }
-    Lane lane = new Lane(change.entry().key().scopeName(), decision);
-    if ((changesInPeriod.merge(lane, 1, Integer::sum) > MAX_CHANGES_PER_PERIOD && !stuck)
+    if (((++lane.count > MAX_CHANGES_PER_PERIOD || lane.flooded) && !stuck)
         || receivers().isEmpty()) {
-      // The probes must find the gap if the log turns out to be stuck.
-      if (changesInPeriod.getOrDefault(lane, 0) % MAX_CHANGES_PER_PERIOD == 1
-          || receivers().isEmpty()) {
-        streams.values().forEach(stream -> stream.sent++);
-      }
+      skipped = true;
       return false;
     }
     changes.add(new Change(change, assignedMs));
@@ -191,6 +201,11 @@ public final class DirectSender {
     synchronized (this) {
       Set<String> receivers = receivers();
       sendUses(receivers);
+      if (skipped) {
+        // The probes must find the gap if the log turns out to be stuck.
+        streams.values().forEach(stream -> stream.sent++);
+        skipped = false;
+      }
       for (String member : receivers) {
         Stream stream = streamTo(member);
         if (stuck && !stream.probing) {

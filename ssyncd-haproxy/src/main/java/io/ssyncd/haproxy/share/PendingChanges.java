@@ -51,6 +51,9 @@ final class PendingChanges {
 
     boolean inFlight;
 
+    /** See {@link ChangeProposer#deferWrite}. */
+    boolean missedWrite;
+
     Pending(StickChange change) {
       this.change = change;
       this.assignedMs = change.entry().usedMs();

@@ -23,6 +23,11 @@ final class ProposalSchedule {
 
   private static final long MIN_REQUEST_INTERVAL_NANOS = Duration.ofMillis(5).toNanos();
 
+  /** In a flood, larger requests are cheaper, and the leader batches them anyway. */
+  private static final int FLOOD_INTERVAL_FACTOR = 4;
+
+  private static final int MIN_KEYS_OF_FLOOD = 16;
+
   /** Keys whose proposals all become due when the first of them has waited for the interval. */
   private static final class Deferred {
     final Set<OpaqueKey> keys = new LinkedHashSet<>();
@@ -144,9 +149,10 @@ final class ProposalSchedule {
     sendByNanos = more || !due.isEmpty() ? sendByNanos : null;
   }
 
-  void onSent(long dueNanos, long nowNanos) {
+  void onSent(long dueNanos, int keys, long nowNanos) {
     inFlight.add(dueNanos);
-    notBeforeNanos = nowNanos + MIN_REQUEST_INTERVAL_NANOS;
+    boolean flood = keys >= MIN_KEYS_OF_FLOOD && due.isEmpty();
+    notBeforeNanos = nowNanos + MIN_REQUEST_INTERVAL_NANOS * (flood ? FLOOD_INTERVAL_FACTOR : 1);
   }
 
   void onCommitted(long dueNanos) {
