@@ -30,6 +30,9 @@ public final class InMemoryChannel implements ProposalChannel {
   public volatile boolean caughtUp = true;
   public volatile boolean leader;
 
+  /** While this is false, the test decides when a standby writes. */
+  public volatile boolean writesAtOnce;
+
   /**
    * @param earlier the channel of the host's previous daemon, or null
    */
@@ -66,10 +69,9 @@ public final class InMemoryChannel implements ProposalChannel {
     return true;
   }
 
-  /** The tests decide when a standby writes. */
   @Override
   public boolean writesAtOnce() {
-    return false;
+    return writesAtOnce;
   }
 
   @Override

@@ -292,6 +292,48 @@ class ObserverTest {
     assertThat(List.of(local(), committed())).containsOnly("server=a gpt0=0 gpc0=0");
   }
 
+  @ParameterizedTest
+  @CsvSource({
+    "60000, 94, 0, gpt0=0",
+    "60000, 24, 70, gpt0=0",
+    "60000, 0, 94, gpt0=1",
+    "0, 94, 0, gpt0=1"
+  })
+  void aBanInANearlyFullTableIsLiftedUnlessItMayHaveBeenEvicted(
+      int expireMs, int older, int newer, String expected) {
+    for (Mode mode : Mode.values()) {
+      ScriptedCluster site = new ScriptedCluster(mode, expireMs);
+      ScriptedBalancer full = site.balancer("a");
+      full.tables.evictions.setSizeLimits(Map.of(SCOPE, 100));
+      for (int i = 0; i < older; i++) {
+        full.use(site.entry(TestEntries.key("older" + i), "server=web1"));
+      }
+      site.run("wait 5000; set server=web1 gpt0=1 on a; wait 5000");
+      for (int i = 0; i < newer; i++) {
+        full.use(site.entry(TestEntries.key("newer" + i), "server=web1"));
+      }
+      site.run("wait 5000; lift on a; wait 2000; expect " + expected + " on all");
+    }
+  }
+
+  @Test
+  void aRequestForAFullWriteOutlastsTheOneThatIsRunning() {
+    LocalTables tables = balancer.tables;
+    tables.requestFullWrite();
+    tables.onFullWriteStarted();
+    tables.requestFullWrite();
+    tables.onFullWriteCompleted();
+    tables.onWriterClosed();
+    assertThat(tables.needsFullWrite()).isTrue();
+
+    tables.onFullWriteStarted();
+    tables.onWriterClosed();
+    assertThat(tables.needsFullWrite()).as("after an interrupted write").isTrue();
+
+    balancer.writeAll();
+    assertThat(tables.needsFullWrite()).isFalse();
+  }
+
   @Test
   void aClientThatWasOncePurgedCanMoveAfterAReloadThatLostTheTimes() {
     cluster.run("purge");

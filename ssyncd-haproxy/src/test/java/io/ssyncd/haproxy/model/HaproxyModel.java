@@ -11,6 +11,7 @@ import java.net.SocketAddress;
 import java.net.UnixDomainSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -206,6 +207,14 @@ final class HaproxyModel {
       }
     }
     return assignments;
+  }
+
+  /** Returns the keys in the order in which ssyncd has added them, after any that were used. */
+  List<String> keysInOrderOfArrival() {
+    return current().table.entries().stream()
+        .sorted(Comparator.comparingLong(entry -> entry.updateId))
+        .map(entry -> entry.key)
+        .toList();
   }
 
   /** Runs an operator's command in the current process, and returns its output. */

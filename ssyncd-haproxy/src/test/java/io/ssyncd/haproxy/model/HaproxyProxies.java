@@ -34,7 +34,7 @@ final class HaproxyProxies implements ProxyKind {
   private static final List<String> SERVER_NAMES =
       IntStream.range(0, SERVERS).mapToObj(number -> "web" + number).toList();
   private static final int TABLE_SIZE = 1000;
-  private static final Duration EXPIRE = Duration.ofMinutes(30);
+  static final Duration EXPIRE = Duration.ofMinutes(30);
 
   /** What an entry means for its client. A blank entry means the same as none. */
   record Data(@Nullable String server, long tag) {
@@ -56,11 +56,17 @@ final class HaproxyProxies implements ProxyKind {
   }
 
   private final boolean activeActive;
+  private final Duration expire;
   private final List<Balancer> balancers = new ArrayList<>();
   private final List<SessionKey> keys = new ArrayList<>();
 
   HaproxyProxies(boolean activeActive) {
+    this(activeActive, EXPIRE);
+  }
+
+  HaproxyProxies(boolean activeActive, Duration expire) {
     this.activeActive = activeActive;
+    this.expire = expire;
   }
 
   @Override
@@ -151,7 +157,7 @@ final class HaproxyProxies implements ProxyKind {
     private HaproxyModel.Config shuffledConfig() {
       List<String> servers = new ArrayList<>(SERVER_NAMES);
       Collections.shuffle(servers, simulator.random());
-      return new HaproxyModel.Config(servers, TABLE_SIZE, EXPIRE);
+      return new HaproxyModel.Config(servers, TABLE_SIZE, expire);
     }
 
     @Override

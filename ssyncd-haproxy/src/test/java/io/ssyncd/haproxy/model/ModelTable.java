@@ -38,6 +38,8 @@ final class ModelTable {
   }
 
   final int size;
+
+  /** 0 in a table without {@code expire}. */
   final int expireMs;
 
   /** The requests that await their response. A stick rule has allocated an entry for each. */
@@ -91,7 +93,7 @@ final class ModelTable {
   }
 
   long remainingMs(Entry entry) {
-    return Math.max(0, entry.expiresMs - nowMs.getAsLong());
+    return expireMs == 0 ? 0 : Math.max(0, entry.expiresMs - nowMs.getAsLong());
   }
 
   /** Creates or renews an entry for a client or an operator, and queues it for the peers. */
@@ -136,7 +138,7 @@ final class ModelTable {
     if (--entry.trackers > 0) {
       return;
     }
-    if (remainingMs(entry) == 0) {
+    if (expireMs != 0 && remainingMs(entry) == 0) {
       remove(entry);
     } else if (!expiryQueue.contains(entry)) {
       enqueue(entry, entry.expiresMs);
@@ -155,7 +157,9 @@ final class ModelTable {
   }
 
   private void removeExpired() {
-    while (!expiryQueue.isEmpty() && expiryQueue.first().queuedUntilMs <= nowMs.getAsLong()) {
+    while (expireMs != 0
+        && !expiryQueue.isEmpty()
+        && expiryQueue.first().queuedUntilMs <= nowMs.getAsLong()) {
       removeOrRequeueFirst(nowMs.getAsLong());
     }
   }

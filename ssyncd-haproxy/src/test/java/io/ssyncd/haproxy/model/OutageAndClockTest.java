@@ -33,7 +33,11 @@ class OutageAndClockTest {
   private final Map<String, String> expected = new TreeMap<>();
 
   private void boot(boolean activeActive) {
-    proxies = new HaproxyProxies(activeActive);
+    boot(activeActive, HaproxyProxies.EXPIRE);
+  }
+
+  private void boot(boolean activeActive, Duration expire) {
+    proxies = new HaproxyProxies(activeActive, expire);
     site = new ScriptedSite(SEED, proxies, directory);
     visit(site.leader(), "established");
     runSeconds(8);
@@ -56,6 +60,34 @@ class OutageAndClockTest {
     for (int host : ALL) {
       assertThat(proxies.haproxy(host).assignments()).as(site::describe).isEqualTo(expected);
     }
+  }
+
+  private void ban(int host, String client) {
+    proxies.haproxy(host).command("set table shop key " + client + " data.gpt0 1");
+  }
+
+  private void assertBannedEverywhere(String client) {
+    assertThat(ALL).as(site::describe).allMatch(host -> proxies.haproxy(host).tagOf(client) == 1);
+  }
+
+  private void purge() throws Exception {
+    site.purgeAllRecords(site.leader());
+    expected.clear();
+    runSeconds(2);
+  }
+
+  /** Starts a daemon that has missed a purge, and then bans the purged client again. */
+  private void assertThatOnlyThePurgedEntryEnds(int away) {
+    visit(away, "new");
+    site.startDaemon(away);
+    runSeconds(10);
+    assertAllProxiesHaveTheClients();
+
+    visit(away, "established");
+    ban(away, "established");
+    runSeconds(5);
+    assertAllProxiesHaveTheClients();
+    assertBannedEverywhere("established");
   }
 
   private long lastUseOfOldestRecordMs() {
@@ -103,6 +135,150 @@ class OutageAndClockTest {
 
     assertAllProxiesHaveTheClients();
     assertThat(site.committed().tombstoneCount()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void purgeHoldsAfterAllClocksAreSetBack(boolean activeActive) throws Exception {
+    boot(activeActive);
+    int away = (site.leader() + 1) % ALL.size();
+    ALL.forEach(host -> site.stepClock(host, Duration.ofHours(1)));
+    runSeconds(15);
+    ban(away, "established");
+    runSeconds(2);
+    site.killDaemon(away);
+    purge();
+    ALL.forEach(host -> site.stepClock(host, Duration.ofHours(-1)));
+    runSeconds(15);
+
+    assertThatOnlyThePurgedEntryEnds(away);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 1", "false, -1", "true, 1", "true, -1"})
+  void purgeReachesAStoppedDaemonWhoseClockWasWrong(boolean activeActive, int hours)
+      throws Exception {
+    boot(activeActive);
+    int away = (site.leader() + 1) % ALL.size();
+    site.stepClock(away, Duration.ofHours(hours));
+    runSeconds(15);
+    ban(away, "established");
+    runSeconds(2);
+    site.killDaemon(away);
+    purge();
+    site.stepClock(away, Duration.ofHours(-hours));
+
+    assertThatOnlyThePurgedEntryEnds(away);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void purgeWithoutExpireErasesAnEntryThatChangedDuringAnOutage(boolean activeActive)
+      throws Exception {
+    boot(activeActive, /* expire= */ Duration.ZERO);
+    int away = (site.leader() + 1) % ALL.size();
+    site.killDaemon(away);
+    ban(away, "established");
+    purge();
+
+    assertThatOnlyThePurgedEntryEnds(away);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void clearWithoutExpireSparesTheEntriesOfALaterOutage(boolean activeActive) {
+    boot(activeActive, /* expire= */ Duration.ZERO);
+    int away = (site.leader() + 1) % ALL.size();
+    site.clear(site.leader(), HaproxyProxies.TABLE);
+    expected.clear();
+    runSeconds(5);
+    assertAllProxiesHaveTheClients();
+
+    site.killDaemon(away);
+    visit(away, "new");
+    ban(away, "new");
+    site.startDaemon(away);
+    runSeconds(10);
+
+    assertAllProxiesHaveTheClients();
+    assertBannedEverywhere("new");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void clearWithoutExpireReachesAStoppedDaemon(boolean activeActive) {
+    boot(activeActive, /* expire= */ Duration.ZERO);
+    int away = (site.leader() + 1) % ALL.size();
+    site.killDaemon(away);
+    site.clear(site.leader(), HaproxyProxies.TABLE);
+    expected.clear();
+    runSeconds(2);
+
+    site.startDaemon(away);
+    runSeconds(10);
+
+    assertAllProxiesHaveTheClients();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void haproxyThatRestartsWithoutAQuorumGetsItsUncommittedEntriesBack(boolean activeActive) {
+    boot(activeActive);
+    int lone = site.leader();
+    ALL.stream().filter(host -> host != lone).forEach(site::killDaemon);
+    runSeconds(10);
+    visit(lone, "new");
+    ban(lone, "established");
+    runSeconds(1);
+
+    proxies.haproxy(lone).start();
+    runSeconds(3);
+
+    assertThat(site.committed().records(HaproxyProxies.TABLE)).hasSize(1);
+    assertThat(proxies.haproxy(lone).assignments()).as(site::describe).isEqualTo(expected);
+    assertThat(proxies.haproxy(lone).tagOf("established")).isOne();
+
+    ALL.stream().filter(host -> host != lone).forEach(site::startDaemon);
+    runSeconds(10);
+    assertAllProxiesHaveTheClients();
+    assertBannedEverywhere("established");
+  }
+
+  @Test
+  void activeActiveDaemonThatStartsMinutesLateReturnsTheClientsToTheirServers() {
+    boot(/* activeActive= */ true);
+    int late = (site.leader() + 1) % ALL.size();
+    IntStream.range(0, 20).forEach(number -> visit(site.leader(), "old" + number));
+    runSeconds(2);
+    site.killDaemon(late);
+    proxies.haproxy(late).start();
+    runSeconds(200);
+    expected.keySet().forEach(proxies.haproxy(late)::visit);
+    assertThat(proxies.haproxy(late).assignments()).isNotEqualTo(expected);
+    visit(late, "new");
+
+    site.startDaemon(late);
+    runSeconds(10);
+
+    assertAllProxiesHaveTheClients();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void clientsThatAreNewDuringABootKeepTheirServersWhicheverHostLeads(boolean activeActive) {
+    boot(activeActive);
+    ALL.forEach(site::reboot);
+
+    for (int round = 0; round < 20; round++) {
+      for (int host : ALL) {
+        visit(host, "new" + host + "-" + round);
+      }
+      site.runFor(Duration.ofMillis(400));
+    }
+    runSeconds(10);
+
+    assertAllProxiesHaveTheClients();
+    assertThat(site.committed().records(HaproxyProxies.TABLE)).hasSameSizeAs(expected.keySet());
   }
 
   @Test

@@ -206,6 +206,64 @@ class SimulatedEndpointTest {
   }
 
   @Test
+  void bansPassInBothDirectionsWhileAWriteIsRunning() throws Exception {
+    Site.Balancer leader = site.new Balancer("a").lead();
+    leader.populate(2);
+    Site.Balancer standby = site.new Balancer("a");
+    standby.sync();
+    standby.channel.writesAtOnce = true;
+    site.cluster.drainAcceptedMutations();
+
+    try (PeerWriter writer = standby.link().openWriter()) {
+      writer.tables().onFullWriteStarted();
+      leader.haproxy.command("set table shop key client0 data.gpt0 1");
+      standby.haproxy.command("set table shop key client1 data.gpt0 1");
+      assertThat(
+              writer.runUnlocked(
+                  () -> {
+                    site.await(() -> site.cluster.acceptedMutations().size() == 2);
+                    standby.endpoint.sink().changed(site.cluster.drainAcceptedMutations());
+                    return site.simulator.runUntil(
+                        Duration.ofMillis(10), () -> standby.haproxy.tagOf("client0") == 1);
+                  }))
+          .isTrue();
+      assertThat(site.cluster.table().records(HaproxyProxies.TABLE))
+          .allMatch(record -> Data.of(record).tag() == 1);
+    }
+  }
+
+  @Test
+  void banOvertakesTheRestOfAFullWrite() throws Exception {
+    Site.Balancer leader = site.new Balancer("a").lead();
+    leader.populate(4000);
+    Site.Balancer standby = site.new Balancer("a");
+    site.await(() -> standby.link().tables() != null);
+    standby.channel.writesAtOnce = true;
+    // The write reaches the newest record last.
+    site.simulator.runFor(Duration.ofSeconds(5));
+    site.cluster.drainAcceptedMutations();
+    leader.haproxy.command("set table shop key banned data.gpt0 1");
+    site.await(() -> site.recordCount() == 4001);
+
+    // The write checks its fence between two chunks.
+    WriteOrder.Fence announcesTheBan =
+        () -> {
+          if (standby.link().tables().size() > 0 && !site.cluster.acceptedMutations().isEmpty()) {
+            standby.endpoint.sink().changed(site.cluster.drainAcceptedMutations());
+          }
+          return true;
+        };
+    standby
+        .endpoint
+        .sink()
+        .write(WriteOrder.ofStandbySync(site.cluster.table(), Set.of(), announcesTheBan));
+
+    assertThat(standby.haproxy.tagOf("banned")).isOne();
+    assertThat(standby.haproxy.keysInOrderOfArrival()).hasSize(4001);
+    assertThat(standby.haproxy.keysInOrderOfArrival().indexOf("banned")).isLessThan(2000);
+  }
+
+  @Test
   void leavesAnUnknownServerToAQueuedWrite() throws Exception {
     Site.Balancer standby = site.new Balancer("a");
     standby.sync();

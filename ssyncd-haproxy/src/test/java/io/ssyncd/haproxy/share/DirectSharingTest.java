@@ -227,6 +227,43 @@ class DirectSharingTest {
   }
 
   @Test
+  void aRestartedHaproxyGetsUncommittedEntriesBackFromItsDaemonOrItsNeighbours() {
+    for (String restart : List.of("restart a; refill a", "restart a; stop a baseless; start a")) {
+      inBothModes(
+          """
+          cut all; set server=web1 gpt0=1 on a; wait 3000; %s; wait 2000
+          expect server=web1 gpt0=1 on a b c; expect none on log
+          heal; wait 2000; expect server=web1 gpt0=1 on all; expect idle
+          """
+              .formatted(restart));
+    }
+  }
+
+  @Test
+  void oneMessageCarriesSeveralChangesOrUsesOfATable() {
+    ScriptedCluster cluster = new ScriptedCluster(Mode.ACTIVE_ACTIVE).run("cut all");
+    List<OpaqueKey> keys = List.of(KEY, TestEntries.key("second"), TestEntries.key("third"));
+    DirectMessage changes = new DirectMessage();
+    DirectMessage uses = new DirectMessage();
+    long usedMs = cluster.nowMs() + 1;
+    for (OpaqueKey key : keys) {
+      changes.addChange(
+          new StickChange(cluster.entry(key, "server=web1"), null, false, StickChange.NEVER_VOID),
+          cluster.nowMs(),
+          0);
+      uses.addUse(key, usedMs);
+    }
+    DirectReceiver receiver = cluster.balancer("b").daemon().receiver;
+
+    receiver.receive("a", changes.encode(DirectMessage.CHANGES, 1, 1, 0));
+    cluster.pass(1);
+    receiver.receive("a", uses.encode(DirectMessage.USES));
+
+    assertThat(keys).allMatch(key -> cluster.balancer("b").entry(key) != null);
+    assertThat(keys).map(receiver::lastUseOf).containsOnly(usedMs);
+  }
+
+  @Test
   void aTruncatedMessageIsIgnored() {
     ScriptedCluster cluster = new ScriptedCluster(Mode.ACTIVE_ACTIVE);
     DirectMessage message = new DirectMessage();

@@ -3,6 +3,7 @@ package io.ssyncd.node.simulation;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.runtime.Simulator;
+import io.ssyncd.session.Scope;
 import io.ssyncd.table.state.SessionTable;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -79,6 +80,10 @@ public final class ScriptedSite implements AutoCloseable {
 
   public void purgeAllRecords(int host) throws LogUnavailableException, InterruptedException {
     var unused = site.hosts.get(host).node.purge(record -> true, /* dryRun= */ false);
+  }
+
+  public void clear(int host, Scope scope) {
+    var unused = site.hosts.get(host).node.clear(scope.kind(), scope);
   }
 
   /** Makes a member that has missed an entry catch up from a snapshot. */
