@@ -102,7 +102,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       changed.onApplied(mutations);
     }
     if (leads || (link.isWriting() && member.writesAtOnce())) {
-      member.writeAtOnce(mutations);
+      member.writeAtOnce(mutations, this::isBan);
     }
     TableView state = member.replica();
     notifiedIndex = state == null || !member.proposer.isCaughtUp() ? 0 : state.appliedIndex();

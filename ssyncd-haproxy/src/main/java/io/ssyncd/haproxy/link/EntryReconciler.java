@@ -12,6 +12,7 @@ import io.ssyncd.haproxy.share.ChangeProposer;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.OpaqueKey;
+import java.time.Duration;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -24,6 +25,8 @@ final class EntryReconciler implements Reconciler.Facts {
    * While nothing is committed, no sweep renews a new entry, so its uses must travel as changes.
    */
   private static final long MAX_UNCOMMITTED_USE_WHILE_STUCK_MS = 1000;
+
+  private static final Duration MIN_OUTAGE = Duration.ofSeconds(3);
 
   private static final Action WAIT = Action.of(Action.Effect.WAIT, null);
 
@@ -405,7 +408,8 @@ final class EntryReconciler implements Reconciler.Facts {
 
   /** Repeats the undone moves that left a server which is down. Call twice a second. */
   void onTick() {
-    stuck = proposer.isStuck();
+    // A busy leader is no reason for more changes.
+    stuck = proposer.isStuck() && proposer.lag().compareTo(MIN_OUTAGE) > 0;
     for (StickEntry move : tables.out.assignments.onTick(member.config.nowMs())) {
       LocalEntry local = tables.get(move.key());
       if (local != null

@@ -106,6 +106,9 @@ final class EntryWriter {
     }
     if (refill && !tables.isWritten()) {
       recentWrites.onUnrecordedWrite(barriersSent + 1);
+      if (entry.mayBeBan()) {
+        member.lossLog.count(key, LossLog.Outcome.NEW_PROCESS);
+      }
     } else {
       recentWrites.onWrite(old, entry, barriersSent + 1);
       boolean decides =

@@ -102,12 +102,12 @@ public final class MemberState implements ChangeProposer.Listener, DirectReceive
   }
 
   /** Has the link write the keys of applied mutations at once, whatever else it is doing. */
-  public void writeAtOnce(List<Mutation> mutations) {
+  public void writeAtOnce(List<Mutation> mutations, Predicate<Mutation> isBan) {
     for (Mutation mutation : mutations) {
       if (mutation instanceof Mutation.Put put && put.session().key().kind() == Kind.HAPROXY) {
         OpaqueKey key = (OpaqueKey) put.session().key();
         if (!proposer.deferWrite(key)) {
-          due.add(key, /* mayBeBan= */ false);
+          due.add(key, isBan.test(put));
         }
       } else if (mutation instanceof Mutation.Delete delete
           && !delete.evicted()

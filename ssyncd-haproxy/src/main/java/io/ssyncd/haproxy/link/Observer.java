@@ -125,6 +125,14 @@ final class Observer {
         && before != null
         && !before.isUnreported()
         && before.hasTrustedServer()) {
+      if (entry.hasSameDataAs(before.entry()) && entry.usedMs() > before.entry().usedMs()) {
+        // A slow read dates an entry late. Proposing that as a use would restore it where it was
+        // just cleared.
+        tables.mirrors.put(
+            mirror,
+            new LocalEntry(entry, before.isCopy() ? LocalEntry.Origin.VERIFIED : before.origin()));
+        return;
+      }
       // The live update follows the read, and would then show no difference.
       onChanged(mirror, entry, before, /* live= */ false);
       return;

@@ -206,7 +206,7 @@ public final class ScriptedBalancer
         }
         basis = state().lastDeletionIndex();
       } else {
-        link.member.writeAtOnce(List.of(entry.mutation()));
+        link.member.writeAtOnce(List.of(entry.mutation()), mutation -> false);
       }
     }
   }
