@@ -151,7 +151,8 @@ public final class Reconciler {
       if (wasDeletedWithoutBase(change, replicated)) {
         return ERASE;
       }
-      if (replicated.hasEvicted(local)) {
+      // A new daemon offers evicted entries again, because a limit may have been raised.
+      if (base != null && replicated.hasEvicted(local)) {
         return NOTHING;
       }
       if (change.base().lineage() == Base.Lineage.UNKNOWN && !replicated.current()) {
