@@ -71,6 +71,7 @@ class HaproxyDeletionTest extends HaproxyFixture {
     standby.haproxy.command("set table shop key 192.0.2.7 data.gpc0 1");
     standby.sync();
     awaitRecords(1);
+    cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
     cluster.offer(new Mutation.ClearScope(SHOP));
     assertThat(standby.endpoint.clear(Set.of())).containsEntry(SHOP, 1);
     standby.readAll();

@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.reconcile;
 
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.table.Staleness;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -108,7 +109,7 @@ public final class Reconciler {
     if (local.isCopy() || (replicated.voided() && entry.mayBeBan())) {
       return ERASE;
     }
-    if (local.mayBeRemnant() && !local.isLive()) {
+    if (!local.isLive() && isRemnant(entry, replicated)) {
       return NOTHING;
     }
     if (isDeleted(entry, replicated)) {
@@ -142,10 +143,7 @@ public final class Reconciler {
       }
     }
     if (!change.live()) {
-      // A remnant cannot be told from a key of a table that stores nothing.
-      boolean storesData = local.layout().valueCount > 0 || local.layout().storesServer;
-
-      if (local.layout().expireMs() == 0 && local.isBlank() && storesData) {
+      if (isRemnant(local, replicated)) {
         return NOTHING;
       }
       if (wasDeletedWithoutBase(change, replicated)) {
@@ -187,6 +185,15 @@ public final class Reconciler {
         || (local.mayBeBan()
             && isDeleted(local, replicated)
             && (base == null || !base.isExpiredAt(replicated.droppedMs())));
+  }
+
+  /**
+   * Where HAProxy cannot delete, an entry is blanked. It stays for ever in a table without expiry.
+   */
+  private static boolean isRemnant(StickEntry entry, Replicated replicated) {
+    return entry.layout().expireMs() == 0
+        && entry.isBlank()
+        && Math.max(replicated.droppedMs(), replicated.purgedMs()) != Staleness.NEVER;
   }
 
   private static StickEntry dated(StickEntry entry, long nowMs) {
