@@ -551,17 +551,31 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       }
     }
     haproxy.flush();
+    // A client or another balancer may have created an entry again.
+    toVerify.removeIf(key -> haproxy.get(key) != null || !mayBeFull(haproxy, key.scope()));
     if (!toVerify.isEmpty()) {
       haproxy.refresh();
       for (OpaqueKey key : toVerify) {
         LocalEntry local = haproxy.get(key);
-        if (local != null && !local.mayBeRemnant() && !local.isLive() && !local.isCopy()) {
+        if (local != null
+            && !local.mayBeRemnant()
+            && !local.isLive()
+            && local.origin() != LocalEntry.Origin.SENT) {
           throw new IOException(
               "stick table " + key.scopeName() + " is full and has nopurge, so it ignores changes");
         }
       }
     }
     return count;
+  }
+
+  /**
+   * The admin socket deletes from any table, but a full one with {@code nopurge} ignores a blank
+   * entry.
+   */
+  private static boolean mayBeFull(PeerWriter haproxy, Scope table) {
+    return haproxy.tables().sizeLimit(table) == Integer.MAX_VALUE
+        || haproxy.tables().evictions.isNopurge(table);
   }
 
   @Override

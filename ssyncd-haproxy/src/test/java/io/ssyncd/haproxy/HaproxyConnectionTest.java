@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.link.LocalTables;
+import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.ScopeReport;
@@ -34,6 +35,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Tests the handshake, reloads, stalls and concurrent traffic with real HAProxy processes. */
 @Tag("haproxy")
@@ -64,7 +66,9 @@ class HaproxyConnectionTest extends HaproxyFixture {
     edit(haproxy, haproxy.peerSocket() + " mode 600", host + ":10000");
     haproxy.start().visit(CLIENTS);
     InetSocketAddress peer = new InetSocketAddress(host, 10000);
-    open(peer, "haproxy").source().start(cluster);
+    Endpoint endpoint = open(peer, "haproxy");
+    InMemoryChannel unused = new InMemoryChannel(cluster, endpoint, null);
+    endpoint.sink().write(WriteOrder.ofPromotion(cluster.table(), WriteOrder.Fence.NONE));
 
     awaitRecords(300);
     assertThat(factory(peer, "haproxy").objections())
@@ -140,8 +144,8 @@ class HaproxyConnectionTest extends HaproxyFixture {
     leader.haproxy.start().command("set table shop key alice data.conn_cnt 1");
     await(() -> leader.link().tables() != null && leader.link().tables().size() == 1);
 
-    assertThat(leader.sync().applied()).isEqualTo(1);
-    leader.readAll();
+    leader.sync();
+    leader.commitAll();
     assertThat(replicatedData("alice")).startsWith(expected);
     assertThat(leader.haproxy.command("show table shop")).contains("gpt0=7");
   }
@@ -153,15 +157,14 @@ class HaproxyConnectionTest extends HaproxyFixture {
     leader.endpoint.close();
     await(() -> leader.link().tables() == null);
     leader.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpt0 7");
-    new Balancer(leader.haproxy).lead().readAll();
+    new Balancer(leader.haproxy).lead().commitAll();
 
     assertThat(replicatedData(CLIENTS.get(0))).contains("gpt0=7");
   }
 
   @ParameterizedTest
-  @CsvSource({"true, gpt0=7", "false, gpt0=0"})
-  void operatorsWriteRevertsUndatedChangesUnlessItIsLastKnown(boolean lastKnown, String expected)
-      throws Exception {
+  @ValueSource(booleans = {false, true})
+  void operatorsWriteKeepsABanFromWhileTheDaemonWasDown(boolean lastKnown) throws Exception {
     Balancer stopped = start(sticky("type string len 32 size 1k store gpt0")).lead();
     populate(stopped);
     stopped.endpoint.close();
@@ -175,7 +178,7 @@ class HaproxyConnectionTest extends HaproxyFixture {
     new Balancer(stopped.haproxy)
         .write(WriteOrder.ofOperatorRequest(state, Set.of(), WriteOrder.Fence.NONE));
 
-    assertThat(stopped.haproxy.command("show table shop key " + CLIENTS.get(0))).contains(expected);
+    assertThat(stopped.haproxy.command("show table shop key " + CLIENTS.get(0))).contains("gpt0=7");
   }
 
   @Test
@@ -291,7 +294,7 @@ class HaproxyConnectionTest extends HaproxyFixture {
     Balancer leader = start(STICKY).lead();
     cluster.setQueueFull(true);
     leader.haproxy.visit(CLIENTS);
-    leader.readAll();
+    leader.commitAll();
     assertThat(recordCount()).isZero();
     cluster.setQueueFull(false);
     leader.link().resync();

@@ -119,7 +119,7 @@ class HaproxyDataTest extends HaproxyFixture {
     assertThat(rows(standby, "shop")).isEqualTo(rows(leader, "shop"));
     leader.link().stop();
     cluster.clearAcceptedMutations();
-    standby.lead().readAll();
+    standby.lead().commitAll();
     assertThat(cluster.acceptedMutations()).isEmpty();
   }
 
@@ -199,7 +199,7 @@ class HaproxyDataTest extends HaproxyFixture {
     Balancer second = start(STICKY).lead();
 
     awaitRecords(0);
-    second.readAll();
+    second.commitAll();
     assertThat(recordCount()).isZero();
     second.endpoint.clear(Set.of());
     assertThat(second.haproxy.command("show table shop")).doesNotContainPattern("server_key=[abc]");
@@ -215,7 +215,7 @@ class HaproxyDataTest extends HaproxyFixture {
     Balancer second = start(config).lead();
     second.reload();
     second.sync();
-    second.readAll();
+    second.commitAll();
 
     assertThat(cluster.table().digest(SHOP)).isEqualTo(digest);
     assertThat(second.haproxy.visit(CLIENTS)).isEqualTo(servers);
@@ -256,7 +256,7 @@ class HaproxyDataTest extends HaproxyFixture {
     assertThat(rows(standby, "shop").get(0)).contains("gpc0=0 conn_rate(60000)=0 gpc1=7");
     standby.awaitWarning("haproxy-table-differs", "conn_rate", Readiness.State.READY);
     leader.endpoint.close();
-    standby.lead().readAll();
+    standby.lead().commitAll();
     assertThat(replicatedData("alice")).contains("conn_rate(3600000)=9");
   }
 
@@ -302,7 +302,7 @@ class HaproxyDataTest extends HaproxyFixture {
     assertThat(report.applied()).isEqualTo(small.haproxy.entryCount("shop"));
     assertThat(report.reasons()).containsEntry(Reason.TABLE_FULL, 300 - report.applied());
     small.awaitWarning("haproxy-table-full", "shop", Readiness.State.READY);
-    small.lead().readAll();
+    small.lead().commitAll();
     assertThat(recordCount()).isEqualTo(300);
   }
 

@@ -58,7 +58,7 @@ class HaproxyDeletionTest extends HaproxyFixture {
     await(() -> System.currentTimeMillis() > readMs + 2);
     cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
     cluster.offer(new Mutation.ClearScope(SHOP));
-    leader.readAll();
+    leader.commitAll();
     leader.link().stop();
 
     assertThat(recordCount()).isZero();
@@ -227,10 +227,11 @@ class HaproxyDeletionTest extends HaproxyFixture {
     first.endpoint.close();
     Balancer second = start(config);
     second.sync();
+    awaitEndOfInitialResync(second.haproxy);
     second.endpoint.close();
     cluster.offer(new Mutation.Delete(key(CLIENTS.get(0))));
     cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
-    new Balancer(second.haproxy).lead().readAll();
+    new Balancer(second.haproxy).lead().commitAll();
 
     assertThat(recordCount()).isEqualTo(299);
     assertThat(second.haproxy.command("show table shop key " + CLIENTS.get(0)))

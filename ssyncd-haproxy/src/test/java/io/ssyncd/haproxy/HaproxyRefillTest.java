@@ -72,6 +72,7 @@ class HaproxyRefillTest extends HaproxyFixture {
     await(() -> show(standby, "k0").contains("server_key=a"));
     assertThat(show(standby, "k100000")).doesNotContain("k100000");
     String server = standby.haproxy.visit(List.of("newcomer")).get(0);
+    awaitRecords(ENTRIES + 1);
     cluster.applyAsIfCommittedByAnotherMember(new Mutation.Delete(key("k0")));
 
     SessionSink sink = standby.endpoint.sink();
@@ -84,7 +85,7 @@ class HaproxyRefillTest extends HaproxyFixture {
             WriteOrder.ofStandbySync(cluster.table(), Set.of(), sendsMissingEntriesFirst));
 
     assertThat(report.complete()).isTrue();
-    assertThat(report.applied() + report.unchanged()).isEqualTo(ENTRIES - 1);
+    assertThat(report.applied() + report.unchanged()).isEqualTo(ENTRIES);
     assertThat(show(standby, "k0")).doesNotContain("server_key=a");
     assertThat(show(standby, "newcomer")).contains("server_key=" + server);
     assertServersFrom(1, standby);

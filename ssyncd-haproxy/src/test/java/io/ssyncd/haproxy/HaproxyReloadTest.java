@@ -99,7 +99,7 @@ class HaproxyReloadTest extends HaproxyFixture {
     }
 
     ScopeReport report = leader.sync();
-    leader.readAll();
+    leader.commitAll();
 
     assertThat(report.applied() + report.refused()).isPositive();
     assertThat(cluster.acceptedMutations()).noneMatch(Mutation.Delete.class::isInstance);

@@ -80,7 +80,7 @@ class HaproxyServerTest extends HaproxyFixture {
     await(() -> leader.link().tables() != null);
     cluster.clearAcceptedMutations();
     leader.readAll();
-    leader.readAll();
+    leader.commitAll();
     Balancer standby = start(config);
 
     assertThat(cluster.acceptedMutations()).isEmpty();
@@ -348,7 +348,7 @@ class HaproxyServerTest extends HaproxyFixture {
 
     resumeAndAwaitExit(suspended);
     leader.readAll();
-    leader.readAll();
+    leader.commitAll();
     leader.sync();
 
     assertThat(replicatedData(purged)).isEmpty();

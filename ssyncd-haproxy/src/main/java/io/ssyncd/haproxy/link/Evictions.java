@@ -66,7 +66,7 @@ public final class Evictions {
     return smallerThanElsewhere.contains(scope);
   }
 
-  boolean isNopurge(Scope scope) {
+  public boolean isNopurge(Scope scope) {
     return nopurge.contains(scope.name());
   }
 

@@ -287,7 +287,7 @@ class ClearTableTest {
     awaitLog(1, "has just started or reloaded");
 
     awaitLog(0, "not every balancer confirmed");
-awaitBan("bans", "restarted");
+    awaitBan("bans", "restarted");
     assertThat(member(0).runCtl("find", "evicted").stdout()).contains("gpc0=1");
   }
 
