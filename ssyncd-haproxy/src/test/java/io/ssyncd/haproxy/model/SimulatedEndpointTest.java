@@ -183,7 +183,8 @@ class SimulatedEndpointTest {
     String server = leader.haproxy.visit("client0");
 
     site.await(() -> Data.of(site.onlyRecord()).equals(new Data(server, 1)));
-    assertThat(leader.haproxy.tagOf("client0")).isOne();
+    leader.endpoint.sink().changed(site.cluster.drainAcceptedMutations());
+    site.await(() -> leader.haproxy.tagOf("client0") == 1);
   }
 
   @Test
