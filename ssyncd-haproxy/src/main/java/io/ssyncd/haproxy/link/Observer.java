@@ -361,7 +361,9 @@ final class Observer {
           tables.mirrors.remove(key);
           boolean restored =
               tables.reconciler.onLost(new Observation.Lost(local, cause, leading), intervalMs);
-          if (restored && cause == Observation.Cause.CLEARED_OR_EVICTED) {
+          if (restored
+              && (cause == Observation.Cause.CLEARED_OR_EVICTED
+                  || (cause == Observation.Cause.NOT_STORED && table.nearlyFull))) {
             member.lossLog.count(
                 key,
                 Objects.requireNonNullElse(findDoubt(key.scope()), LossLog.Outcome.NEARLY_FULL));
