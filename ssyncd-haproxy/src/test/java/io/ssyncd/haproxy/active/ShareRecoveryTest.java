@@ -175,7 +175,7 @@ class ShareRecoveryTest {
 
     @Override
     public void send(String member, byte[] message) {
-      throw new UnsupportedOperationException();
+      throw new AssertionError("unexpected one-way message");
     }
 
     @Override
