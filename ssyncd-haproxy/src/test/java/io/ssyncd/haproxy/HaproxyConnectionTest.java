@@ -290,14 +290,14 @@ class HaproxyConnectionTest extends HaproxyFixture {
   }
 
   @Test
-  void resyncRecoversChangesThatAFullQueueDropped() throws Exception {
+  void retriesChangesThatAFullQueueRefused() throws Exception {
     Balancer leader = start(STICKY).lead();
     cluster.setQueueFull(true);
     leader.haproxy.visit(CLIENTS);
-    leader.commitAll();
+    leader.readAll();
+    await(leader.link().member.proposer::isStuck);
     assertThat(recordCount()).isZero();
     cluster.setQueueFull(false);
-    leader.link().resync();
 
     awaitRecords(300);
   }
