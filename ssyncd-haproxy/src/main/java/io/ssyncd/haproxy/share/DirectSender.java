@@ -150,12 +150,7 @@ public final class DirectSender {
   public synchronized void flush() {
     if (!changes.isEmpty()) {
       Set<String> receivers = receivers();
-      PeerEndpoints endpoints = Objects.requireNonNull(peers);
-      for (String member : endpoints.otherBalancers()) {
-        if (!receivers.contains(member)) {
-          streamTo(member).sent++;
-        }
-      }
+      streams.forEach((member, stream) -> stream.sent += receivers.contains(member) ? 0 : 1);
       send(changes, basis(), receivers);
       changes.clear();
     }
