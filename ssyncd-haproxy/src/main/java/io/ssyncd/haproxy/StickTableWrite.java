@@ -10,6 +10,7 @@ import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.reconcile.Action;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.haproxy.table.LocalServerId;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.ScopeReport;
@@ -314,18 +315,7 @@ final class StickTableWrite {
 
   private void put(StickEntry entry, @Nullable LocalEntry local, Action action)
       throws IOException, InterruptedException {
-    haproxy.put(withLocalServerId(entry, local), local, action);
-  }
-
-  /** A reload keeps the old process's IDs, so only the ID of a live entry is certainly right. */
-  private StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local)
-      throws IOException {
-    int localId =
-        local != null && entry.hasServer() && local.entry().server().equals(entry.server())
-            ? local.entry().serverId()
-            : 0;
-    int id = localId != 0 && local != null && local.isLive() ? localId : serverIdOf(entry);
-    return entry.withServerId(id == 0 ? localId : id);
+    haproxy.put(LocalServerId.assign(entry, local, this::serverIdOf), local, action);
   }
 
   private int serverIdOf(StickEntry entry) throws IOException {

@@ -10,6 +10,7 @@ import io.ssyncd.haproxy.reconcile.RecentAssignments;
 import io.ssyncd.haproxy.reconcile.Reconciler;
 import io.ssyncd.haproxy.share.ChangeProposer;
 import io.ssyncd.haproxy.table.LocalEntry;
+import io.ssyncd.haproxy.table.LocalServerId;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.session.OpaqueKey;
 import java.time.Duration;
@@ -362,20 +363,8 @@ final class EntryReconciler implements Reconciler.Facts {
     }
   }
 
-  /** A reload keeps the old process's IDs, so only the ID of a live entry is certainly right. */
-  StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local) {
-    if (!entry.hasServer()) {
-      return entry.withServerId(0);
-    }
-    int localId =
-        local != null && local.entry().server().equals(entry.server())
-            ? local.entry().serverId()
-            : 0;
-    int id =
-        localId != 0 && local != null && local.isLive()
-            ? localId
-            : member.link.listener().serverId(entry);
-    return entry.withServerId(id == 0 ? localId : id);
+  private StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local) {
+    return LocalServerId.assign(entry, local, each -> member.link.listener().serverId(each));
   }
 
   /** Proposes a later use of a record that is about to expire. */
