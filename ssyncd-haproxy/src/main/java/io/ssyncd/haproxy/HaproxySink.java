@@ -18,6 +18,7 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.WriteOrder;
 import io.ssyncd.node.peer.NonBlockingSink;
 import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
@@ -156,6 +157,11 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   @Override
   public int serverId(StickEntry entry) {
     return monitor.serverId(entry.key().scope(), entry.server());
+  }
+
+  @Override
+  public Bytes serverName(Scope table, int serverId) {
+    return monitor.serverName(table, serverId);
   }
 
   /** A serving member does not retry a full table, because that would evict its active clients. */

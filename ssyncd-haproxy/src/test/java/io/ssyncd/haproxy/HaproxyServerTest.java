@@ -93,6 +93,47 @@ class HaproxyServerTest extends HaproxyFixture {
   }
 
   @ParameterizedTest
+  @ValueSource(strings = {"", " srvkey addr"})
+  void entryWithOnlyAServerIdReachesThatServerOnABalancerWithOtherIds(String option)
+      throws Exception {
+    useAdminSocket = true;
+    String table = HaproxyProcess.DEFAULT_TABLE + option;
+    Balancer leader = start(shop(table, names("web", 3))).lead();
+    for (int id = 2; id <= 3; id++) {
+      String expected = "server=web" + id;
+      leader.haproxy.command("set table shop key pinned data.server_id " + id);
+      leader.commitAll();
+      assertThat(replicatedData("pinned")).isEqualTo(expected);
+    }
+    Balancer standby = start(shop(table, List.of("web1", "web3", "web2")));
+    standby.sync();
+
+    assertThat(standby.haproxy.visit(List.of("pinned"))).containsExactly("web3");
+    assertThat(leader.haproxy.visit(List.of("pinned"))).containsExactly("web3");
+  }
+
+  @Test
+  void serverIdInASeparateTableSelectsAServerOfTheBackendThatUsesIt() throws Exception {
+    useAdminSocket = true;
+    String config =
+        "backend shop\nstick-table "
+            + HaproxyProcess.DEFAULT_TABLE
+            + " peers ssyncd\n"
+            + backend("unrelated", "", names("other", 3))
+            + backend("users", "stick on req.cook(SID) table shop", names("web", 3));
+    Balancer leader = start(config).lead();
+    leader.haproxy.command("set table shop key pinned data.server_id 2");
+
+    await(
+        () -> {
+          // The readiness check reads the stick rules.
+          assertThat(leader.endpoint.readiness(cluster.table())).isPresent();
+          leader.commitAll();
+          return replicatedData("pinned").equals("server=web2");
+        });
+  }
+
+  @ParameterizedTest
   @CsvSource({"shop, tls, web, tls", "tls, shop, tls, web"})
   void backendsThatShareATableFallBackToTheServersId(
       String first, String second, String firstPrefix, String secondPrefix) throws Exception {

@@ -12,7 +12,9 @@ import io.ssyncd.haproxy.share.ChangeProposer;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.haproxy.table.LocalServerId;
 import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
 import java.time.Duration;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -361,6 +363,20 @@ final class EntryReconciler implements Reconciler.Facts {
           null,
           LocalEntry.Origin.UNREPORTED);
     }
+  }
+
+  /**
+   * Names the server of an entry that has only an ID, as after {@code set table}. HAProxy routes by
+   * that ID, but only names are replicated. Returns any other entry unchanged.
+   */
+  StickEntry withServerName(StickEntry entry) {
+    Scope table = entry.key().scope();
+    if (entry.serverId() == 0 || entry.server().length() > 0 || tables.layout(table) == null) {
+      return entry;
+    }
+    Bytes name = member.link.listener().serverName(table, entry.serverId());
+    return new StickEntry(
+        entry.key(), entry.layout(), entry.usedMs(), name, entry.serverId(), entry.values);
   }
 
   private StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local) {

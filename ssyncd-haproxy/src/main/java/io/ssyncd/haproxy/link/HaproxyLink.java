@@ -16,8 +16,10 @@ import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.warning.HaproxyWarning;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.time.Duration;
@@ -54,6 +56,9 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
 
     /** Returns the local ID of the entry's server, or 0. */
     int serverId(StickEntry entry);
+
+    /** Returns the name of the server that a local ID selects in a table, or an empty name. */
+    Bytes serverName(Scope table, int serverId);
 
     /**
      * Returns a log index up to which every changed key was written, or passed to {@link

@@ -203,7 +203,8 @@ final class PeerSession implements PeerDecoder.Listener {
   }
 
   @Override
-  public void onEntry(TableDefinition table, StickEntry entry, boolean live) {
+  public void onEntry(TableDefinition table, StickEntry reported, boolean live) {
+    StickEntry entry = tables.reconciler.withServerName(reported);
     if (!live) {
       schedule.entriesInPass++;
       tables.observer.onReadEntry(entry);

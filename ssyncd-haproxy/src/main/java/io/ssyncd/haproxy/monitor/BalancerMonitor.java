@@ -94,6 +94,13 @@ public final class BalancerMonitor {
     return serverIds.idOf(table, server);
   }
 
+  /** Returns the name of the server that a local ID selects in a table, or an empty name. */
+  public Bytes serverName(Scope table, int serverId) {
+    StickRules rules = Objects.requireNonNullElse(admin.rules(), StickRules.NONE);
+    Set<String> users = rules.forTables(table.name()::equals).byBackend().keySet();
+    return Bytes.utf8(serverIds.lookup().nameOf(table.name(), serverId, users));
+  }
+
   /** Returns whether the entry's server is known to receive no clients. */
   public boolean hasDownServer(StickEntry entry) {
     return serverIds.lookup().isDown(entry.key().scopeName(), entry.server().latin1());

@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -96,6 +97,22 @@ final class ServerLookup {
     List<Server> owners = findOwners(table, key);
     int id = owners.isEmpty() ? 0 : owners.get(0).id();
     return owners.size() == 1 || owners.stream().allMatch(server -> server.id() == id) ? id : 0;
+  }
+
+  /**
+   * Returns the name of the server that an ID selects, or an empty string. If several backends
+   * share the table, the others find their server through {@link #idOf} that name.
+   *
+   * @param users the backends whose stick rules name the table; empty if the rules are unknown
+   */
+  String nameOf(String table, int id, Set<String> users) {
+    Set<String> candidates = users.isEmpty() ? backendsOf(table) : users;
+    return Stream.concat(Stream.of(table).filter(candidates::contains), candidates.stream())
+        .flatMap(name -> Stream.ofNullable(backends.get(name)))
+        .flatMap(backend -> Stream.ofNullable(backend.byId.get(id)))
+        .map(Server::name)
+        .findFirst()
+        .orElse("");
   }
 
   /** Returns whether this balancer has the server, but sends no clients to it. */

@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.link;
 import static io.ssyncd.haproxy.peers.TestEntries.KEY;
 import static io.ssyncd.haproxy.peers.TestEntries.SCOPE;
 
+import io.ssyncd.session.Scope;
 import io.ssyncd.haproxy.admin.AdminAddress;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.StickEntry;
@@ -372,6 +373,11 @@ public final class ScriptedBalancer
   @Override
   public boolean hasDownServer(StickEntry entry) {
     return cluster.downServers.contains(entry.server().latin1());
+  }
+
+  @Override
+  public Bytes serverName(Scope table, int serverId) {
+    return Bytes.EMPTY;
   }
 
   @Override
