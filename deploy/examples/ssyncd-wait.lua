@@ -14,11 +14,55 @@ local function now_ms()
   return now.sec * 1000 + now.usec // 1000
 end
 
+-- Tells only that an old process existed, not what it had.
+local RELOADED = (function()
+  local file = io.open("/proc/self/cmdline")
+  if not file then
+    return false
+  end
+  local arguments = file:read("a")
+  file:close()
+  return arguments:find("\0%-s[ft]\0%d") ~= nil
+end)()
+
+-- A running daemon sets proc.ssyncd_connected within milliseconds of a reload. Without it, clients
+-- wait only for the old process's entries. Lua cannot see the end of that transfer, but a transfer
+-- adds entries much faster than clients do.
+local TRANSFER_CHECK_MS = 500
+local MIN_TRANSFERRED_ENTRIES = 2000
+local transfer_ended = false
+
+local function count_entries()
+  local count = 0
+  for _, proxy in pairs(core.proxies) do
+    count = count + (proxy.stktable and proxy.stktable:info().used or 0)
+  end
+  return count
+end
+
+if RELOADED then
+  core.register_task(function()
+    repeat
+      local before = count_entries()
+      core.msleep(TRANSFER_CHECK_MS)
+    until count_entries() - before < MIN_TRANSFERRED_ENTRIES
+    transfer_ended = true
+  end)
+end
+
 -- HAProxy calls the action again after each act.YIELD. A loop with core.msleep() is no substitute,
 -- because a busy HAProxy 2.6 loses its timer in TCP rules and then waits out the inspect-delay.
 core.register_action("ssyncd-wait", { "http-req", "tcp-req" }, function(txn)
   -- ssyncd does not fill a process that a reload has replaced, so its clients need not wait.
   if txn:get_var("proc.ssyncd_filled") or txn.sf:stopping() == "1" then
+    return act.CONTINUE
+  end
+
+  if transfer_ended and not txn:get_var("proc.ssyncd_connected") then
+    -- Any value ends the hold, and later clients then skip this action.
+    txn:set_var("proc.ssyncd_filled", 0)
+    core.Warning("ssyncd has not connected since the reload. Clients are served with the previous"
+      .. " process's stick tables. Run ssyncdctl status.")
     return act.CONTINUE
   end
 
@@ -31,7 +75,6 @@ core.register_action("ssyncd-wait", { "http-req", "tcp-req" }, function(txn)
 
   local elapsed = math.max(0, now_ms() - start)
   if elapsed >= LIMIT_MS then
-    -- Any value ends the hold, and later clients then skip this action.
     txn:set_var("proc.ssyncd_filled", 0)
     core.Warning("ssyncd has not filled the stick tables after " .. LIMIT_MS .. " ms."
       .. " Clients are no longer held, and may lose their servers. Run ssyncdctl status.")
@@ -70,17 +113,6 @@ local VIP_GRACE_MS = 30000
 local HANDOVER_MS = 500
 
 local STARTED_MS = now_ms()
-
--- Tells only that an old process existed, not what it had.
-local RELOADED = (function()
-  local file = io.open("/proc/self/cmdline")
-  if not file then
-    return false
-  end
-  local arguments = file:read("a")
-  file:close()
-  return arguments:find("\0%-s[ft]\0%d") ~= nil
-end)()
 
 local function has_state(txn)
   return txn:get_var("proc.ssyncd_filled") == 1 or txn:get_var("proc.ssyncd_had_state") == 1

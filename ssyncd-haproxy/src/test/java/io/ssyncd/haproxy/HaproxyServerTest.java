@@ -463,6 +463,7 @@ class HaproxyServerTest extends HaproxyFixture {
       await(
           () -> standby.endpoint.readiness(cluster.table()).orElseThrow().equals(Readiness.READY));
       assertThat(standby.haproxy.command(query)).contains("not found");
+      assertThat(standby.haproxy.command("get var proc.ssyncd_connected")).contains("value=<1>");
       standby.sync();
       assertThat(standby.haproxy.command(query)).contains("value=<1>");
       standby.reload();

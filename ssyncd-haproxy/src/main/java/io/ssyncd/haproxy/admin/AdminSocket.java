@@ -177,6 +177,16 @@ public final class AdminSocket implements Closeable {
     }
   }
 
+  /**
+   * Tells the hold that a daemon is about to fill this process. After a reload, the hold otherwise
+   * ends with the old process's transfer. If HAProxy refuses {@code set var}, the attempt to end the
+   * hold reports that.
+   */
+  public void announceDaemon() throws IOException, InterruptedException {
+    // HAProxy 2.6 needs the experimental mode for "set var".
+    runAll(List.of("experimental-mode on", "set var proc.ssyncd_connected int(1)"));
+  }
+
   /** Returns whether ssyncd has filled this process's tables and ended its hold. */
   public boolean isFilled() throws IOException, InterruptedException {
     return run("get var proc.ssyncd_filled").contains("value=<1>");

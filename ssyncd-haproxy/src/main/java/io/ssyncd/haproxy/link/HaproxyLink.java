@@ -178,6 +178,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       throws InterruptedException {
     try (AdminSocket admin = AdminSocket.open(runtime, config.connector(), config.adminSocket())) {
       AdminSocket.PeersSection section = admin.findConnectedSection();
+      admin.announceDaemon();
       AdminSocket.ProcessInfo process = admin.process();
       tables.process.started = process.started();
       tables.process.lackedTransfer =

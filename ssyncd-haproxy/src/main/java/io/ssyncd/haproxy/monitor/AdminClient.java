@@ -202,6 +202,8 @@ public final class AdminClient {
   private void inspect(AdminSocket socket, LocalTables tables)
       throws IOException, InterruptedException {
     AdminSocket.PeersSection section = socket.findConnectedSection();
+    // The link's announcement can fail if the old process still accepts admin connections.
+    socket.announceDaemon();
     tableListing.setSectionName(section.name());
     if (!tables.summed().scopes().isEmpty()) {
       tables.summed().onUptime(socket.process().uptime(), section.transferComplete());

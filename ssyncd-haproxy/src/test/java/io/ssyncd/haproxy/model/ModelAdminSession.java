@@ -80,6 +80,7 @@ final class ModelAdminSession implements SimulatedSockets.Handler {
         yield "# pxname,svname,qcur,qmax,scur,smax,slim,stot,\n%s,BACKEND,0,0,%s,0,0,%s,\n"
             .formatted(TABLE, process.table.pendingRequests + process.downloads, process.requests);
       }
+      case "set var proc.ssyncd_connected int(1)" -> "";
       case "get var proc.ssyncd_filled" ->
           process.filled ? "proc.ssyncd_filled: type=sint value=<1>\n" : "Variable not found.\n";
       default -> {

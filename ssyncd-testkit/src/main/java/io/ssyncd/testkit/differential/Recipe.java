@@ -93,7 +93,8 @@ record Recipe(
     if (Files.exists(script)) {
       Files.writeString(
           directory.resolve(script.getFileName()),
-          Files.readString(script).replaceFirst("LIMIT_MS = \\d+", "LIMIT_MS = " + HOLD_LIMIT_MS));
+          Files.readString(script)
+              .replaceAll("(LIMIT_MS|TRANSFER_CHECK_MS) = \\d+", "$1 = " + HOLD_LIMIT_MS));
     }
   }
 

@@ -128,6 +128,40 @@ class HaproxyHoldTest {
   }
 
   @Test
+  void reloadWithoutADaemonHoldsClientsOnlyForTheTransfer() throws IOException {
+    start(example.configWithoutNetwork());
+    run("set table shop key client data.server_id 3");
+    // HAProxy transfers its entries only after its own resync has ended.
+    awaitResponse("show peers", "resync_timeout=<PAST>");
+    haproxy.reload();
+
+    assertThat(haproxy.visit(List.of("client"))).containsExactly("web3");
+    assertThat(Files.readString(dir.resolve("haproxy.log")))
+        .contains("ssyncd has not connected since the reload.");
+  }
+
+  @Test
+  void reloadWithADaemonHoldsClientsBeyondTheTransfer() throws IOException {
+    // The added lines stand for a daemon that connects at once, and show the transfer's end.
+    Files.writeString(
+        example.luaFile(),
+        replace(
+            Files.readString(example.luaFile()),
+            "  if transfer_ended and",
+            """
+              txn:set_var("proc.ssyncd_connected", 1)
+              if transfer_ended then txn:set_var("proc.transfer_ended", 1) end
+              if transfer_ended and\
+            """));
+    start(example.configWithoutNetwork());
+    haproxy.reload();
+    try (SocketChannel client = send(REQUEST)) {
+      fillAfterArrival("proc.transfer_ended", "shop", 3);
+      assertThat(readAll(client)).contains("backend: web3");
+    }
+  }
+
+  @Test
   void tcpFormHoldsClientsWhoseServerSpeaksFirst() throws IOException {
     try (ServerSocket server = listen()) {
       startTcpFrontend("    default_backend raw\n", server);
