@@ -3,8 +3,12 @@ package io.ssyncd.haproxy;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.haproxy.peers.StickEntry;
+import io.ssyncd.haproxy.peers.StickEntryCodec;
+import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.node.Reason;
 import io.ssyncd.node.WriteOrder;
+import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.testkit.HaproxyProcess;
 import java.time.Duration;
@@ -92,6 +96,31 @@ class HaproxyDeletionTest extends HaproxyFixture {
     standby.endpoint.sink().changed(List.of());
 
     assertThat(standby.sync().removed()).isEqualTo(300);
+  }
+
+  /** Without ssyncd's deletion, HAProxy would keep the entries for longer than the test waits. */
+  @Test
+  void restoredSessionsEndAtTheirExpiryUnlessTheyAreUsed() throws Exception {
+    useAdminSocket = true;
+    Balancer standby = start(STICKY);
+    standby.sync();
+    TableLayout layout = standby.link().tables().layout(SHOP);
+    long usedMs = System.currentTimeMillis() - layout.expireMs() + 5000;
+    // These entries need several batches, and a key scan replaces the periodic read.
+    List<String> cookies = HaproxyProcess.cookies(0, 6000);
+    for (String cookie : cookies) {
+      StickEntry entry =
+          new StickEntry(key(cookie), layout, usedMs, Bytes.utf8("c"), new long[layout.valueCount]);
+      cluster.offer(new Mutation.Put(StickEntryCodec.encode(entry)));
+    }
+    writeChanges(standby);
+    assertThat(standby.haproxy.entryCount("shop")).isEqualTo(cookies.size());
+    List<String> returning = cookies.subList(0, 3);
+    assertThat(standby.haproxy.visit(returning)).containsOnly("c");
+
+    await(() -> standby.haproxy.entryCount("shop") <= returning.size());
+
+    assertThat(standby.haproxy.visit(returning)).containsOnly("c");
   }
 
   @Test

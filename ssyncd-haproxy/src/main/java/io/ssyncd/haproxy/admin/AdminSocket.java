@@ -179,8 +179,8 @@ public final class AdminSocket implements Closeable {
 
   /**
    * Tells the hold that a daemon is about to fill this process. After a reload, the hold otherwise
-   * ends with the old process's transfer. If HAProxy refuses {@code set var}, the attempt to end the
-   * hold reports that.
+   * ends with the old process's transfer. If HAProxy refuses {@code set var}, the attempt to end
+   * the hold reports that.
    */
   public void announceDaemon() throws IOException, InterruptedException {
     // HAProxy 2.6 needs the experimental mode for "set var".

@@ -10,6 +10,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Objects;
 import java.util.StringJoiner;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,6 +39,9 @@ public final class TableCommands {
 
   /** Bounds the commands and responses that are in memory at once. */
   private static final int KEYS_PER_BATCH = 1024;
+
+  /** HAProxy escapes every "=" in a key, so this text cannot be part of one. */
+  private static final Pattern LIFETIME = Pattern.compile(" use=\\d+ exp=(\\d{1,10})\\b");
 
   private TableCommands() {}
 
@@ -84,7 +88,7 @@ public final class TableCommands {
     List<Removal> removals = new ArrayList<>(keys.size());
     for (List<OpaqueKey> batch : Lists.partition(keys, KEYS_PER_BATCH)) {
       List<@Nullable String> commands = new ArrayList<>(batch.size());
-      batch.forEach(key -> commands.add(clearCommand(section, key)));
+      batch.forEach(key -> commands.add(command("clear", section, key)));
       Iterator<String> responses =
           admin.runAll(commands.stream().filter(Objects::nonNull).toList()).iterator();
       for (String command : commands) {
@@ -94,11 +98,27 @@ public final class TableCommands {
     return removals;
   }
 
-  private static @Nullable String clearCommand(String section, OpaqueKey key) {
+  /**
+   * Returns each entry's remaining lifetime in milliseconds, in the order of the keys. It is 0 for
+   * an expired entry that HAProxy still has, and -1 if HAProxy shows no entry.
+   *
+   * @param keys must all have a {@link #keyArgument}
+   */
+  public static List<Long> remainingMs(AdminSocket admin, String section, List<OpaqueKey> keys)
+      throws IOException, InterruptedException {
+    List<String> commands =
+        keys.stream().map(key -> Objects.requireNonNull(command("show", section, key))).toList();
+    return admin.runAll(commands).stream()
+        .map(LIFETIME::matcher)
+        .map(lifetime -> lifetime.find() ? Long.parseLong(lifetime.group(1)) : -1L)
+        .toList();
+  }
+
+  private static @Nullable String command(String verb, String section, OpaqueKey key) {
     String name = key.scopeName();
     String table = quoteOrNull(name.startsWith("/") ? section + name : name);
     String argument = keyArgument(key);
-    return table == null || argument == null ? null : "clear table " + table + " key " + argument;
+    return table == null || argument == null ? null : verb + " table " + table + " key " + argument;
   }
 
   private static Removal parseRemoval(String response) {

@@ -379,7 +379,7 @@ final class EntryReconciler implements Reconciler.Facts {
         entry.key(), entry.layout(), entry.usedMs(), name, entry.serverId(), entry.values);
   }
 
-  private StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local) {
+  StickEntry withLocalServerId(StickEntry entry, @Nullable LocalEntry local) {
     return LocalServerId.assign(entry, local, each -> member.link.listener().serverId(each));
   }
 

@@ -18,11 +18,19 @@ final class EntryWriter {
   /** An entry that arrives later than this outlives its expiry noticeably. */
   private static final long MAX_DELAY_MS = 500;
 
+  /**
+   * A session may outlive its expiry by this much, or by a quarter of a short {@code expire}. The
+   * usual delays of replication then cause no admin commands.
+   */
+  private static final long MAX_SESSION_DELAY_MS = 5000;
+
   final PeerEncoder encoder = new PeerEncoder();
   final RecentWrites recentWrites = new RecentWrites();
 
   /** Stays empty where the later use wins. */
   final RecentAssignments assignments = new RecentAssignments();
+
+  final ExpiredSessions expiredSessions;
 
   private final LocalTables tables;
   private final MemberState member;
@@ -33,6 +41,7 @@ final class EntryWriter {
   EntryWriter(LocalTables tables) {
     this.tables = tables;
     this.member = tables.member;
+    this.expiredSessions = new ExpiredSessions(tables);
   }
 
   /**
@@ -103,6 +112,9 @@ final class EntryWriter {
     }
     if (old == null && nowMs - entry.usedMs() > MAX_DELAY_MS) {
       mirror.lateArrivalMs = nowMs - MAX_DELAY_MS;
+      if (nowMs - entry.usedMs() > Math.min(MAX_SESSION_DELAY_MS, entry.layout().expireMs() / 4)) {
+        mirror.veryLateArrivalMs = mirror.lateArrivalMs;
+      }
     }
     if (refill && !tables.isWritten()) {
       recentWrites.onUnrecordedWrite(barriersSent + 1);
@@ -139,11 +151,21 @@ final class EntryWriter {
     tables.observer.onWritten(entry.key());
   }
 
-  /** Deletes an expired entry that HAProxy may keep, and that a rule could take for a ban. */
+  /** Deletes an expired entry that HAProxy may keep. Only a possible ban is urgent. */
   void eraseExpired(StickEntry entry) {
     if (entry.mayBeBan()) {
       tables.mirrors.remove(entry.key());
       member.erasures.add(entry.key(), Erasures.Reason.EXPIRED, 0);
+    } else {
+      expiredSessions.add(entry.key());
+    }
+  }
+
+  /** Call after a deletion, which may have removed a newer entry than it was meant for. */
+  void rewriteIfMirrored(OpaqueKey key) {
+    LocalEntry newer = tables.get(key);
+    if (newer != null && !newer.entry().hasUnknownServer()) {
+      put(newer.entry(), newer, newer.origin());
     }
   }
 

@@ -4,7 +4,6 @@ import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.admin.TableCommands;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.TableLayout;
-import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.session.OpaqueKey;
 import java.io.IOException;
 import java.util.Collections;
@@ -44,6 +43,7 @@ final class Eraser implements Runnable {
         && member.erasing.compareAndSet(false, true)) {
       member.runtime.start("ssyncd-haproxy-erase", new Eraser(connection));
     }
+    connection.session.tables.out.expiredSessions.startIfDue(connection);
   }
 
   @Override
@@ -97,12 +97,8 @@ final class Eraser implements Runnable {
       connection.await(() -> tables.out.hasPassed(barrier));
       for (OpaqueKey key : keys) {
         connection.await(tables.out.encoder::hasSpace);
-        LocalEntry newer = tables.get(key);
-        if (newer != null
-            && !newer.entry().hasUnknownServer()
-            && (gone.contains(key) || blanked.contains(key))) {
-          // The deletion may have removed this entry instead.
-          tables.out.put(newer.entry(), newer, newer.origin());
+        if (gone.contains(key) || blanked.contains(key)) {
+          tables.out.rewriteIfMirrored(key);
         }
       }
       blanked.removeIf(key -> tables.get(key) != null);

@@ -39,6 +39,7 @@ final class ExpirySweep {
   }
 
   void run() {
+    tables.out.expiredSessions.onTick();
     TableView state = member.replica();
     long nowMs = member.config.nowMs();
     long horizonMs = nowMs + RENEWAL_LEAD_MS;
@@ -80,8 +81,8 @@ final class ExpirySweep {
     }
     if (mirror != null
         && local != null
-        && localMs < mirror.lateArrivalMs
-        && local.entry().isExpiredAt(nowMs)) {
+        && local.entry().isExpiredAt(nowMs)
+        && mayOutliveExpiry(local, localMs, mirror)) {
       tables.out.eraseExpired(local.entry());
     }
     boolean awaitsReconciliation =
@@ -95,6 +96,13 @@ final class ExpirySweep {
       // If the queue is full, the next sweep finds the record again.
       boolean unused = member.proposer.remove(key, record.usedMs(), /* evicted= */ false);
     }
+  }
+
+  /** A session that a client has used here since its arrival expires in time. */
+  private static boolean mayOutliveExpiry(LocalEntry local, long usedMs, TableMirror mirror) {
+    return local.entry().mayBeBan()
+        ? usedMs < mirror.lateArrivalMs
+        : usedMs < mirror.veryLateArrivalMs && !local.isLive();
   }
 
   /** Looks ahead while the state does not change, so that an idle member can skip most sweeps. */

@@ -53,6 +53,7 @@ final class Mirrors {
     TableMirror mirror = new TableMirror(table, scratch);
     // The entries that the process already has may come from a transfer.
     mirror.lateArrivalMs = config.nowMs();
+    mirror.veryLateArrivalMs = mirror.lateArrivalMs;
     byTable.put(table.scope(), mirror);
     return true;
   }

@@ -39,8 +39,8 @@
  *       transfer after that, which a periodic read recognises with {@code ReplacedProcesses}.
  *   <li>There is no message for deletion. ssyncd sends {@code clear table} to the admin socket. If
  *       that fails, it writes zeros, the server {@code -} and a lifetime of 1 ms.
- *   <li>It can keep a written entry for a whole {@code expire}. ssyncd deletes an expired entry
- *       that may be a ban.
+ *   <li>It can keep a written entry for a whole {@code expire}. ssyncd deletes an expired entry at
+ *       once if it may be a ban, and otherwise at a limited rate ({@code ExpiredSessions}).
  *   <li>The last update wins, however old it is. ssyncd compares each update with its base, and
  *       corrects what the cluster has overtaken.
  *   <li>An unknown server name falls back to {@code server_id}. IDs are not replicated. {@code

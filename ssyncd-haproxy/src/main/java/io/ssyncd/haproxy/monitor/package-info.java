@@ -17,7 +17,8 @@
  *   <li>{@code show stat}: Every two seconds, from HAProxy 3.4. Gives the published backends.
  *   <li>{@code show table NAME}: In place of the periodic read, from 5,000 entries. Lists the keys,
  *       using about a tenth of a core.
- *   <li>{@code set var proc.ssyncd_connected}: At each connection. Keeps up the hold after a reload.
+ *   <li>{@code set var proc.ssyncd_connected}: At each connection. Keeps up the hold after a
+ *       reload.
  *   <li>{@code set var proc.ssyncd_filled}: After a process's first write. Ends the hold.
  * </ul>
  *

@@ -49,6 +49,9 @@ public final class TableMirror {
    */
   public long lateArrivalMs;
 
+  /** Like {@link #lateArrivalMs}, but ignores the delays that do not matter for a mere session. */
+  public long veryLateArrivalMs;
+
   /** Counts the calls of {@link #put}. */
   public long changes;
 

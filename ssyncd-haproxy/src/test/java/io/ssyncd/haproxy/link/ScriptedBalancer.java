@@ -3,7 +3,6 @@ package io.ssyncd.haproxy.link;
 import static io.ssyncd.haproxy.peers.TestEntries.KEY;
 import static io.ssyncd.haproxy.peers.TestEntries.SCOPE;
 
-import io.ssyncd.session.Scope;
 import io.ssyncd.haproxy.admin.AdminAddress;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.StickEntry;
@@ -18,6 +17,7 @@ import io.ssyncd.node.peer.ProposalChannel;
 import io.ssyncd.node.peer.SyncedReplica;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.MapGlobs;
