@@ -148,9 +148,9 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   }
 
   @Override
-  public List<SessionRecord> findLocalEntries(Scope table, Predicate<SessionKey> filter)
+  public List<SessionRecord> findLocalEntries(Predicate<SessionKey> filter)
       throws IOException, InterruptedException {
-    return sink.findEntries(table, filter);
+    return sink.findEntries(filter);
   }
 
   @Override

@@ -461,28 +461,38 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   }
 
   /** See {@link io.ssyncd.node.peer.ClusterAwareEndpoint#findLocalEntries}. */
-  List<SessionRecord> findEntries(Scope table, Predicate<SessionKey> filter)
+  List<SessionRecord> findEntries(Predicate<SessionKey> filter)
       throws IOException, InterruptedException {
     WriterTask<List<SessionRecord>> search =
         haproxy -> {
           List<SessionRecord> found = new ArrayList<>();
-          if (haproxy.tables().layout(table) == null) {
-            return found;
-          }
-          int steps = 0;
-          for (Iterator<OpaqueKey> keys = haproxy.keys(table); keys.hasNext(); ) {
-            LocalEntry local = haproxy.get(keys.next());
-            if (local != null && !local.entry().isBlank() && filter.test(local.entry().key())) {
-              found.add(
-                  StickEntryCodec.encode(local.entry()).later(config.clock().steppedMillis()));
-            }
-            if (++steps % StickTableWrite.ENTRIES_PER_CHUNK == 0) {
-              haproxy.yieldToLink();
-            }
+          for (Scope table : haproxy.tables().scopes()) {
+            findEntries(haproxy, table, filter, found);
           }
           return found;
         };
     return runIfConnected(search).orElse(List.of());
+  }
+
+  private void findEntries(
+      PeerWriter haproxy, Scope table, Predicate<SessionKey> filter, List<SessionRecord> found)
+      throws IOException, InterruptedException {
+    long nowMs = config.nowMs();
+    TableView state = link.member.replica();
+    // A read cannot date an entry without "expire". It counts as new unless it may be evicted.
+    long undatedMs = state == null ? nowMs : state.evictedUpToMs(table).orElse(nowMs);
+    int steps = 0;
+    for (Iterator<OpaqueKey> keys = haproxy.keys(table); keys.hasNext(); ) {
+      OpaqueKey key = keys.next();
+      LocalEntry local = filter.test(key) ? haproxy.get(key) : null;
+      if (local != null && !local.mayBeRemnant() && !local.entry().isExpiredAt(nowMs)) {
+        StickEntry entry = local.hasTime() ? local.entry() : local.entry().withUsedMs(undatedMs);
+        found.add(StickEntryCodec.encode(entry).later(config.clock().steppedMillis()));
+      }
+      if (++steps % StickTableWrite.ENTRIES_PER_CHUNK == 0) {
+        haproxy.yieldToLink();
+      }
+    }
   }
 
   /** Zeroes keys of summed tables, and returns those that a balancer had counted. */

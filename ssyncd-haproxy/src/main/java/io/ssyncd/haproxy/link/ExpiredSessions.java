@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
  * and applies the update's shorter lifetime only afterwards. Lookups ignore that lifetime, and no
  * message moves an entry forward in the tree. Only {@code clear table} ends such an entry in time.
  *
- * <p>An entry is deleted only if HAProxy has just shown it as expired. If a client's use crosses the
- * deletion, the entry is written again.
+ * <p>An entry is deleted only if HAProxy has just shown it as expired. If a client's use crosses
+ * the deletion, the entry is written again.
  *
  * <p>Unlike the {@link Erasures}, these deletions are not urgent, and no write, mark or ban waits
  * for them. They end with the connection, because the next one's first read finds them again.

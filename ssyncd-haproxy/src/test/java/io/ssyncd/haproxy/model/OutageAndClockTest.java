@@ -2,9 +2,11 @@ package io.ssyncd.haproxy.model;
 
 import static io.ssyncd.node.simulation.ScriptedSite.ALL;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.node.simulation.ScriptedSite;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.node.base.MemberRequest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -135,6 +137,39 @@ class OutageAndClockTest {
 
     assertAllProxiesHaveTheClients();
     assertThat(site.committed().tombstoneCount()).isZero();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void purgeByAgeFindsAnEntryWithoutARecord(boolean activeActive) throws Exception {
+    boot(activeActive);
+    int follower = (site.leader() + 1) % ALL.size();
+    site.setLosesRequests(follower, MemberRequest.PROPOSE_RECORDS, true);
+    long firstUseMs = lastUseOfOldestRecordMs();
+    proxies.haproxy(follower).visit("old");
+    runSeconds(20);
+    visit(follower, "recent");
+    runSeconds(1);
+    assertThat(site.committed().records(HaproxyProxies.TABLE)).hasSize(1);
+
+    site.purge(site.leader(), record -> record.usedMs() < firstUseMs + 18_000);
+
+    expected.remove("established");
+    site.setLosesRequests(follower, MemberRequest.PROPOSE_RECORDS, false);
+    runSeconds(15);
+    assertAllProxiesHaveTheClients();
+  }
+
+  @Test
+  void purgeThatCannotSearchABalancerRemovesTheRecordsAndFails() {
+    boot(/* activeActive= */ true);
+    site.setLosesRequests(site.leader(), MemberRequest.LIST_LOCAL_ENTRIES, true);
+
+    assertThatThrownBy(() -> site.purgeAllRecords(site.leader()))
+        .hasMessageContainingAll("The records that were found are purged", "repeat the command");
+
+    expected.clear();
+    assertAllProxiesHaveTheClients();
   }
 
   @ParameterizedTest

@@ -46,7 +46,7 @@ public final class OperatorCommandsPart implements OperatorCommands {
   private static final Logger log = LoggerFactory.getLogger(OperatorCommands.class);
   private final WriteCommandExecutor writes;
   private final DeletionKeeper deletions;
-  private final EvictedEntrySearch evictedEntries;
+  private final LocalEntrySearch localEntries;
   private final PurgeCoordinator purges;
   private final ReplicatedStateBackupAndRestore snapshots;
   private final TableDiffs diffs;
@@ -82,8 +82,8 @@ public final class OperatorCommandsPart implements OperatorCommands {
         new WriteCommandExecutor(
             context, cluster, feeds, replication::leaderTerm, onLastKnownWritten);
     deletions = new DeletionKeeper(context, cluster, replication, onDeletionProgress);
-    evictedEntries = new EvictedEntrySearch(context, feeds);
-    purges = new PurgeCoordinator(context, cluster, feeds, evictedEntries, deletions);
+    localEntries = new LocalEntrySearch(context, feeds);
+    purges = new PurgeCoordinator(context, cluster, feeds, localEntries, deletions);
     snapshots = new ReplicatedStateBackupAndRestore(context, cluster, replication.limits());
     diffs =
         new TableDiffs(
@@ -106,7 +106,7 @@ public final class OperatorCommandsPart implements OperatorCommands {
   public void registerComparisons(Map<MemberRequest, ReplicatedLog.Questions> handlers) {
     table.onApplied(diffs.listener());
     handlers.put(MemberRequest.COMPARE_REPLICAS, diffs);
-    handlers.put(MemberRequest.LIST_EVICTED, evictedEntries);
+    handlers.put(MemberRequest.LIST_LOCAL_ENTRIES, localEntries);
     handlers.put(
         MemberRequest.CALL_SERVICE,
         (from, request) ->
@@ -125,7 +125,7 @@ public final class OperatorCommandsPart implements OperatorCommands {
 
   public void tick() {
     diffs.tick();
-    evictedEntries.tick();
+    localEntries.tick();
   }
 
   @Override
@@ -304,6 +304,6 @@ public final class OperatorCommandsPart implements OperatorCommands {
   public void close() {
     writes.close();
     diffs.close();
-    evictedEntries.close();
+    localEntries.close();
   }
 }

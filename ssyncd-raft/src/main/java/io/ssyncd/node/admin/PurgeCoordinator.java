@@ -68,16 +68,16 @@ public final class PurgeCoordinator {
   private final ClusterMemberView members;
   private final Proposer proposer;
   private final LocalFeedRegistry feeds;
-  private final EvictedEntrySearch evictedEntries;
+  private final LocalEntrySearch localEntries;
   private final DeletionKeeper deletions;
 
   PurgeCoordinator(
       MemberContext context,
       Cluster cluster,
       LocalFeedRegistry feeds,
-      EvictedEntrySearch evictedEntries,
+      LocalEntrySearch localEntries,
       DeletionKeeper deletions) {
-    this.evictedEntries = evictedEntries;
+    this.localEntries = localEntries;
     this.deletions = deletions;
     this.runtime = context.runtime();
     this.time = context.time();
@@ -98,13 +98,19 @@ public final class PurgeCoordinator {
       Predicate<SessionRecord> filter, Set<SessionKey> candidates, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
     requireNoRestore();
-    Set<SessionKey> keys =
-        findKeys(record -> candidates.contains(record.key()) || filter.test(record));
+    Predicate<SessionRecord> selected =
+        record -> candidates.contains(record.key()) || filter.test(record);
+    proposer.awaitReadBarrier();
+    // The proxies come first, so that an entry that is committed meanwhile is found as a record.
+    LocalEntrySearch.Result local = localEntries.find(searchableBalancers());
+    Set<SessionKey> keys = findKeys(selected);
+    local.entries().stream().filter(selected).forEach(entry -> keys.add(entry.key()));
     SortedMap<Scope, Integer> counts = new TreeMap<>();
     keys.forEach(key -> counts.merge(key.scope(), 1, Integer::sum));
     keys.addAll(candidates);
     List<Zeroed> zeroed = findZeroedTables(keys);
     if (dryRun) {
+      requireSearched(local, "Nothing was purged");
       return new PurgeReport(counts, zeroed, 0, List.of(), List.of(), List.of());
     }
     commitTimesWhereNeeded(
@@ -112,7 +118,38 @@ public final class PurgeCoordinator {
         scope -> Lists.any(zeroed, each -> each.table().equals(scope)) && keepsAnyKey(scope, keys));
     long end = commitDeletes(Lists.map(keys, Mutation.Delete::new), /* last= */ true);
     log.info("The purge is committed. Records removed: {}. Last log entry: {}.", counts, end);
-    return await(counts, zeroed, end, /* onDisk= */ true);
+    PurgeReport report = await(counts, zeroed, end, /* onDisk= */ true);
+    requireSearched(local, "The records that were found are purged");
+    return report;
+  }
+
+  /** Release 1.3.0 cannot list its entries. */
+  private List<String> searchableBalancers() {
+    return members.listMembers().stream()
+        .filter(each -> !each.member().witness())
+        .filter(
+            each -> {
+              MemberStatusMessage status = each.statusMessage();
+              return each.name().equals(self)
+                  || (each.member().reachable()
+                      && status != null
+                      && status.protocolLevel() >= ProtocolLevel.EVICTIONS);
+            })
+        .map(MemberInfo::name)
+        .toList();
+  }
+
+  /** Ignores a balancer that has become unreachable, because the report names it. */
+  private void requireSearched(LocalEntrySearch.Result search, String outcome)
+      throws LogUnavailableException {
+    for (String balancer : searchableBalancers()) {
+      String failure = search.failures().get(balancer);
+      if (failure != null) {
+        throw new LogUnavailableException(
+            "%s. The unreplicated entries of %s could not be searched (%s), so repeat the command."
+                .formatted(outcome, balancer, failure));
+      }
+    }
   }
 
   public PurgeReport unban(Collection<SessionKey> keys)
@@ -152,19 +189,15 @@ public final class PurgeCoordinator {
 
   private Set<SessionKey> findKeys(Predicate<SessionRecord> filter)
       throws LogUnavailableException, InterruptedException {
-    proposer.awaitReadBarrier();
     Set<SessionKey> found = new LinkedHashSet<>();
     time.awaitKnown(runtime);
     long toWallMs = -time.aheadOfWallMs();
     TableCopy copy = table.copy();
-    for (Map.Entry<Scope, List<SessionRecord>> scope : copy.records().entrySet()) {
-      for (SessionRecord record : scope.getValue()) {
+    for (List<SessionRecord> records : copy.records().values()) {
+      for (SessionRecord record : records) {
         if (filter.test(record.later(toWallMs))) {
           found.add(record.key());
         }
-      }
-      if (table.evictedUpToMs(scope.getKey()).isPresent()) {
-        found.addAll(evictedEntries.find(scope.getKey(), filter));
       }
     }
     // Summed counters are not in the replicated state. Each member resets its own when it applies

@@ -16,8 +16,8 @@ public enum MemberRequest {
   COMPARE_REPLICAS(1),
   /** Asks for the cluster time. It consists of the tag alone. */
   READ_TIME(118),
-  /** Lists the entries that a proxy still has after the cluster has evicted their records. */
-  LIST_EVICTED(119),
+  /** Lists the entries of a proxy for which the cluster has no records. */
+  LIST_LOCAL_ENTRIES(119),
   /** Asks whether a connection to a static floating IP has arrived. */
   FIND_CONNECTION(120),
   /** Starts, polls or cancels a verified handover or a drill. */

@@ -31,10 +31,10 @@ public interface ClusterAwareEndpoint extends Endpoint {
   }
 
   /**
-   * Returns the local proxy's entries with matching keys in one table, whether or not the cluster
-   * has their records. Their times are wall-clock times. Blocks.
+   * Returns the local proxy's unexpired entries with matching keys, table by table, whether or not
+   * the cluster has their records. Their times are wall-clock times. Blocks.
    */
-  default List<SessionRecord> findLocalEntries(Scope table, Predicate<SessionKey> filter)
+  default List<SessionRecord> findLocalEntries(Predicate<SessionKey> filter)
       throws IOException, InterruptedException {
     return List.of();
   }

@@ -12,7 +12,7 @@ class MemberRequestTest {
         .containsExactly(
             "COMPARE_REPLICAS 1",
             "READ_TIME 118",
-            "LIST_EVICTED 119",
+            "LIST_LOCAL_ENTRIES 119",
             "FIND_CONNECTION 120",
             "RUN_HANDOVER 121",
             "TRY_SUCCESSOR 122",

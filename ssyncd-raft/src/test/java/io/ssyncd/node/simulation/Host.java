@@ -6,6 +6,9 @@ import io.ssyncd.node.SyncNode;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.VipWatch;
+import io.ssyncd.node.base.MemberRequest;
+import java.util.Set;
+import java.util.EnumSet;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -40,8 +43,8 @@ final class Host implements VipWatch.HostNetworkState {
   /** Whether Raft's messages reach this host, but no status message or wall-clock offset. */
   boolean missesStatusMessages;
 
-  /** Whether this host's requests for the cluster time are lost. */
-  boolean missesClusterTime;
+  /** The types of this host's requests that are lost. */
+  final Set<MemberRequest> lostRequests = EnumSet.noneOf(MemberRequest.class);
 
   boolean holdsVip;
   boolean hasStrayVip;

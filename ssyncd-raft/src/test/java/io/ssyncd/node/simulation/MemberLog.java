@@ -383,7 +383,7 @@ final class MemberLog implements ReplicatedLog {
   @Override
   public CompletableFuture<byte[]> ask(String member, byte[] request) {
     CompletableFuture<byte[]> response = failAfterTimeout(new CompletableFuture<>());
-    if (host.missesClusterTime && MemberRequest.of(request) == MemberRequest.READ_TIME) {
+    if (host.lostRequests.contains(MemberRequest.of(request))) {
       return response;
     }
     Host target = site.host(member);

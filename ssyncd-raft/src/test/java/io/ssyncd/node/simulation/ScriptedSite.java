@@ -5,6 +5,9 @@ import io.ssyncd.node.Warning;
 import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.session.Scope;
 import io.ssyncd.table.state.SessionTable;
+import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.session.SessionRecord;
+import java.util.function.Predicate;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -65,7 +68,16 @@ public final class ScriptedSite implements AutoCloseable {
 
   /** Drops a host's requests for the cluster time. */
   public void setMissesClusterTime(int host, boolean misses) {
-    site.hosts.get(host).missesClusterTime = misses;
+    setLosesRequests(host, MemberRequest.READ_TIME, misses);
+  }
+
+  /** Drops a host's requests of one type. */
+  public void setLosesRequests(int host, MemberRequest type, boolean loses) {
+    if (loses) {
+      site.hosts.get(host).lostRequests.add(type);
+    } else {
+      site.hosts.get(host).lostRequests.remove(type);
+    }
   }
 
   /** Adds or removes the VIP on a host without keepalived's knowledge. */
@@ -79,7 +91,12 @@ public final class ScriptedSite implements AutoCloseable {
   }
 
   public void purgeAllRecords(int host) throws LogUnavailableException, InterruptedException {
-    var unused = site.hosts.get(host).node.purge(record -> true, /* dryRun= */ false);
+    purge(host, record -> true);
+  }
+
+  public void purge(int host, Predicate<SessionRecord> filter)
+      throws LogUnavailableException, InterruptedException {
+    var unused = site.hosts.get(host).node.purge(filter, /* dryRun= */ false);
   }
 
   public void clear(int host, Scope scope) {

@@ -263,7 +263,7 @@ public final class DeletionHandlers {
 
   /**
    * Returns the keys under which a balancer could have the client although the cluster has no
-   * record. The age of such an entry is unknown, so a purge by age has none.
+   * record. A purge by age has none, because only the search of the balancers shows an age.
    */
   private Set<SessionKey> findPurgeCandidates(ObjectNode request, SecretRedactor redactor) {
     boolean byKey = request.hasNonNull("key");

@@ -1,11 +1,9 @@
 package io.ssyncd.node.admin;
 
-import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.concurrent.FailureCause;
 import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.log.entry.RecordCodec;
-import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.node.base.MemberContext;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.feed.LocalFeedRegistry;
@@ -20,34 +18,42 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Arrays;
-import java.util.HashSet;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Queue;
-import java.util.Set;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.locks.Lock;
-import java.util.function.Predicate;
 
 /**
- * Finds the entries that a balancer's proxy still has after the cluster has evicted their records.
- * A purge's filter cannot be sent, so each balancer lists all such entries, in pages. Thread-safe;
- * a member runs one search at a time.
+ * Finds the entries that a balancer's proxy has without a record, because the cluster has evicted,
+ * refused or not yet committed it. A purge's filter cannot be sent, so each balancer lists all such
+ * entries, in pages. Thread-safe; a member runs one search at a time.
  *
  * <pre>
- * request:  119 | first u8 | kind's code u8 | table's name
- * response: (length i32 | record, as in {@link RecordCodec})...; empty after the last page
+ * request:  119 | first u8
+ * response: kind's code u8 | name's length u8 | table's name | entry...; empty after the last page
+ * entry:    length i32 | record, as in {@link RecordCodec}
  * </pre>
  */
-final class EvictedEntrySearch implements ReplicatedLog.Questions, AutoCloseable {
-  private static final int HEADER_BYTES = 3;
+final class LocalEntrySearch implements ReplicatedLog.Questions, AutoCloseable {
   private static final int MAX_QUEUED_REQUESTS = 64;
 
   /** A listing is discarded if its next page is not requested within this time. */
   private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(1);
+
+  /**
+   * @param entries the latest use of each key on any balancer, with wall-clock times
+   * @param failures why a reachable balancer could not be searched, by its name
+   */
+  record Result(Collection<SessionRecord> entries, SortedMap<String, String> failures) {}
 
   private record Listing(Queue<SessionRecord> unsent, long usedNanos) {}
 
@@ -57,7 +63,7 @@ final class EvictedEntrySearch implements ReplicatedLog.Questions, AutoCloseable
   private final Lock searching;
   private final Map<String, Listing> listingsByMember = new ConcurrentHashMap<>();
 
-  EvictedEntrySearch(MemberContext context, LocalFeedRegistry feeds) {
+  LocalEntrySearch(MemberContext context, LocalFeedRegistry feeds) {
     this.context = context;
     this.feeds = feeds;
     this.searching = context.runtime().newLock();
@@ -65,57 +71,47 @@ final class EvictedEntrySearch implements ReplicatedLog.Questions, AutoCloseable
         context.runtime().newPool("ssyncd-search-" + context.name(), 1, MAX_QUEUED_REQUESTS);
   }
 
-  /** Searches all reachable balancers. The filter receives wall-clock times. Blocks. */
-  Set<SessionKey> find(Scope table, Predicate<SessionRecord> filter)
-      throws LogUnavailableException, InterruptedException {
+  /** Searches the given balancers. Blocks. */
+  Result find(List<String> balancers) throws InterruptedException {
+    Map<SessionKey, SessionRecord> latest = new HashMap<>();
+    SortedMap<String, String> failures = new TreeMap<>();
     searching.lockInterruptibly();
     try {
-      return search(table, filter);
+      for (String balancer : balancers) {
+        try {
+          search(balancer, latest);
+        } catch (ExecutionException | MalformedEntryException e) {
+          failures.put(balancer, FailureCause.messageOf(FailureCause.unwrap(e)));
+        }
+      }
     } finally {
       searching.unlock();
     }
+    latest.keySet().removeIf(key -> context.table().get(key) != null);
+    return new Result(latest.values(), failures);
   }
 
-  private Set<SessionKey> search(Scope table, Predicate<SessionRecord> filter)
-      throws LogUnavailableException, InterruptedException {
-    Set<SessionKey> found = new HashSet<>();
-    for (LogMember member : context.raft().members()) {
-      if (member.witness() || !(member.reachable() || member.name().equals(context.name()))) {
-        continue;
-      }
-      try {
-        for (ByteBuffer page = fetchPage(member.name(), table, /* first= */ true);
-            page.hasRemaining();
-            page = fetchPage(member.name(), table, /* first= */ false)) {
-          while (page.hasRemaining()) {
-            byte[] bytes = new byte[page.getInt()];
-            page.get(bytes);
-            SessionRecord entry = RecordCodec.read(table, bytes, 0, bytes.length, null);
-            if (filter.test(entry) && context.table().get(entry.key()) == null) {
-              found.add(entry.key());
-            }
-          }
-        }
-      } catch (ExecutionException | MalformedEntryException e) {
-        throw new LogUnavailableException(
-            "Nothing was purged, because %s cannot be searched on %s: %s"
-                .formatted(table, member.name(), FailureCause.messageOf(FailureCause.unwrap(e))),
-            e);
+  private void search(String balancer, Map<SessionKey, SessionRecord> latest)
+      throws ExecutionException, MalformedEntryException, InterruptedException {
+    for (ByteBuffer page = fetchPage(balancer, /* first= */ true);
+        page.hasRemaining();
+        page = fetchPage(balancer, /* first= */ false)) {
+      Kind kind = Kind.ofCode(page.get());
+      byte[] name = new byte[Byte.toUnsignedInt(page.get())];
+      page.get(name);
+      Scope table = new Scope(kind, new String(name, StandardCharsets.UTF_8));
+      while (page.hasRemaining()) {
+        byte[] bytes = new byte[page.getInt()];
+        page.get(bytes);
+        SessionRecord entry = RecordCodec.read(table, bytes, 0, bytes.length, null);
+        latest.merge(entry.key(), entry, (a, b) -> a.usedMs() > b.usedMs() ? a : b);
       }
     }
-    return found;
   }
 
-  private ByteBuffer fetchPage(String member, Scope table, boolean first)
+  private ByteBuffer fetchPage(String member, boolean first)
       throws ExecutionException, InterruptedException {
-    byte[] name = table.name().getBytes(StandardCharsets.UTF_8);
-    byte[] request =
-        ByteBuffer.allocate(HEADER_BYTES + name.length)
-            .put(MemberRequest.LIST_EVICTED.tag())
-            .put((byte) (first ? 1 : 0))
-            .put((byte) table.kind().code())
-            .put(name)
-            .array();
+    byte[] request = {MemberRequest.LIST_LOCAL_ENTRIES.tag(), (byte) (first ? 1 : 0)};
     boolean local = member.equals(context.name());
     return ByteBuffer.wrap(
         context
@@ -123,7 +119,7 @@ final class EvictedEntrySearch implements ReplicatedLog.Questions, AutoCloseable
             .await(local ? answer(member, request) : context.raft().ask(member, request)));
   }
 
-  /** Handles {@link MemberRequest#LIST_EVICTED}. */
+  /** Handles {@link MemberRequest#LIST_LOCAL_ENTRIES}. */
   @Override
   public CompletableFuture<byte[]> answer(String member, byte[] request) {
     return CompletableFuture.completedFuture(request)
@@ -134,31 +130,34 @@ final class EvictedEntrySearch implements ReplicatedLog.Questions, AutoCloseable
     Listing listing = listingsByMember.remove(member);
     Queue<SessionRecord> unsent;
     if (request[1] != 0) {
-      String name =
-          new String(request, HEADER_BYTES, request.length - HEADER_BYTES, StandardCharsets.UTF_8);
-      unsent = listLocalEntries(new Scope(Kind.ofCode(request[2]), name));
+      unsent = listLocalEntries();
     } else if (listing != null) {
       unsent = listing.unsent();
     } else {
       throw new IllegalStateException("the search has expired");
     }
+    if (unsent.isEmpty()) {
+      return new byte[0];
+    }
+    Scope table = unsent.element().key().scope();
+    byte[] name = table.name().getBytes(StandardCharsets.UTF_8);
     ByteBuffer page = ByteBuffer.allocate(ReplicatedLog.MAX_TALK_BYTES);
+    page.put((byte) table.kind().code()).put((byte) name.length).put(name);
     while (!unsent.isEmpty()
+        && unsent.element().key().scope().equals(table)
         && Integer.BYTES + RecordCodec.size(unsent.element()) <= page.remaining()) {
       page.putInt(RecordCodec.size(unsent.element()));
       RecordCodec.write(unsent.remove(), page);
     }
-    if (page.position() > 0) {
-      listingsByMember.put(member, new Listing(unsent, context.runtime().nanoTime()));
-    }
+    listingsByMember.put(member, new Listing(unsent, context.runtime().nanoTime()));
     return Arrays.copyOf(page.array(), page.position());
   }
 
-  private Queue<SessionRecord> listLocalEntries(Scope table) {
+  private Queue<SessionRecord> listLocalEntries() {
     Queue<SessionRecord> entries = new ArrayDeque<>();
     try {
       for (ClusterAwareEndpoint endpoint : feeds.clusterAwareEndpoints()) {
-        entries.addAll(endpoint.findLocalEntries(table, key -> context.table().get(key) == null));
+        entries.addAll(endpoint.findLocalEntries(key -> context.table().get(key) == null));
       }
     } catch (IOException e) {
       throw new CompletionException(e);
