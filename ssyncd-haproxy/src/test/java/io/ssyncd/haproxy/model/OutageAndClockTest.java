@@ -4,9 +4,9 @@ import static io.ssyncd.node.simulation.ScriptedSite.ALL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.simulation.ScriptedSite;
 import io.ssyncd.session.SessionRecord;
-import io.ssyncd.node.base.MemberRequest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -144,7 +144,9 @@ class OutageAndClockTest {
   void purgeByAgeFindsAnEntryWithoutARecord(boolean activeActive) throws Exception {
     boot(activeActive);
     int follower = (site.leader() + 1) % ALL.size();
-    site.setLosesRequests(follower, MemberRequest.PROPOSE_RECORDS, true);
+    // The entries reach the cluster neither as proposals nor as direct messages.
+    List<MemberRequest> paths = List.of(MemberRequest.PROPOSE_RECORDS, MemberRequest.CALL_ENDPOINT);
+    paths.forEach(path -> site.setLosesRequests(follower, path, true));
     long firstUseMs = lastUseOfOldestRecordMs();
     proxies.haproxy(follower).visit("old");
     runSeconds(20);
@@ -155,9 +157,34 @@ class OutageAndClockTest {
     site.purge(site.leader(), record -> record.usedMs() < firstUseMs + 18_000);
 
     expected.remove("established");
-    site.setLosesRequests(follower, MemberRequest.PROPOSE_RECORDS, false);
+    paths.forEach(path -> site.setLosesRequests(follower, path, false));
     runSeconds(15);
     assertAllProxiesHaveTheClients();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void onlyRestoredSessionsNeedADeletionAtTheirExpiry(boolean activeActive) {
+    boot(activeActive, Duration.ofMinutes(1));
+    int restarted = (site.leader() + 1) % ALL.size();
+    int other = (site.leader() + 2) % ALL.size();
+    visit(site.leader(), "returning");
+    runSeconds(30);
+    proxies.haproxy(restarted).start();
+    runSeconds(10);
+    visit(site.leader(), "returning");
+    runSeconds(5);
+    assertAllProxiesHaveTheClients();
+
+    runSeconds(12);
+    expected.remove("established");
+    assertAllProxiesHaveTheClients();
+
+    runSeconds(50);
+    expected.clear();
+    assertAllProxiesHaveTheClients();
+    assertThat(proxies.haproxy(restarted).lookupCount()).isOne();
+    assertThat(proxies.haproxy(other).lookupCount()).isZero();
   }
 
   @Test

@@ -3,12 +3,10 @@ package io.ssyncd.node.simulation;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.node.SimulatedNodes;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.runtime.SimulatedRuntime;
 import io.ssyncd.node.vip.TrackFile;
 import io.ssyncd.node.vip.VipWatch;
-import io.ssyncd.node.base.MemberRequest;
-import java.util.Set;
-import java.util.EnumSet;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -16,7 +14,9 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +43,7 @@ final class Host implements VipWatch.HostNetworkState {
   /** Whether Raft's messages reach this host, but no status message or wall-clock offset. */
   boolean missesStatusMessages;
 
-  /** The types of this host's requests that are lost. */
+  /** The types of this host's requests and messages that are lost. */
   final Set<MemberRequest> lostRequests = EnumSet.noneOf(MemberRequest.class);
 
   boolean holdsVip;

@@ -424,6 +424,7 @@ final class MemberLog implements ReplicatedLog {
   public void send(String member, byte[] message) {
     Host target = site.host(member);
     if (!isOpen()
+        || host.lostRequests.contains(MemberRequest.of(message))
         || target.equals(host)
         || target.process == null
         || !site.isConnected(host, target)) {

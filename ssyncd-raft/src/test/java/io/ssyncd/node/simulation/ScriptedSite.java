@@ -2,16 +2,16 @@ package io.ssyncd.node.simulation;
 
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.Warning;
+import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.session.Scope;
-import io.ssyncd.table.state.SessionTable;
-import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.session.SessionRecord;
-import java.util.function.Predicate;
+import io.ssyncd.table.state.SessionTable;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.function.Predicate;
 
 /** Three balancers, numbered from 0, whose faults and clients a test supplies step by step. */
 public final class ScriptedSite implements AutoCloseable {
@@ -71,7 +71,7 @@ public final class ScriptedSite implements AutoCloseable {
     setLosesRequests(host, MemberRequest.READ_TIME, misses);
   }
 
-  /** Drops a host's requests of one type. */
+  /** Drops a host's requests and messages of one type. */
   public void setLosesRequests(int host, MemberRequest type, boolean loses) {
     if (loses) {
       site.hosts.get(host).lostRequests.add(type);
