@@ -1,25 +1,18 @@
 package io.ssyncd.log.atomix.net;
 
-import io.netty.bootstrap.Bootstrap;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
-import io.netty.channel.ChannelInitializer;
 import io.netty.channel.SimpleChannelInboundHandler;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.concurrent.DeadlineTimer;
-import io.ssyncd.log.format.ProtocolLevel;
-import java.io.IOException;
 import java.net.ConnectException;
-import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -86,7 +79,6 @@ final class OutboundConnection {
   private final Transport transport;
   private final TransportIdentity identity;
   private final MemberAddressBook addressBook;
-  private final Bootstrap bootstrap;
   private final NetworkFaultInjector partitionFilter;
   private final TransportCounters counters;
   private final AtomicLong lastRequestId = new AtomicLong();
@@ -121,10 +113,9 @@ final class OutboundConnection {
     this.transport = transport;
     this.identity = transport.identity;
     this.addressBook = transport.addressBook;
-    this.bootstrap = transport.bootstrap;
     this.partitionFilter = transport.partitionFilter;
     this.counters = transport.counters;
-    this.timeoutTimer = DeadlineTimer.on(bootstrap.config().group(), this::checkTimeouts);
+    this.timeoutTimer = DeadlineTimer.on(transport.bootstrap.config().group(), this::checkTimeouts);
   }
 
   CompletableFuture<byte[]> sendRequest(String subject, byte[] payload, Duration timeout) {
@@ -205,9 +196,7 @@ final class OutboundConnection {
     lastAttemptNanos = now;
     attemptTlsGeneration = certificateReloadCount();
     try {
-      ConnectAttempt attempt = new ConnectAttempt(routes);
-      bootstrap.config().group().execute(attempt::tryNextRoute);
-      attemptEnded = attempt.ended;
+      attemptEnded = new ConnectAttempt(transport, peerName, routes, new AttemptListener()).start();
       return true;
     } catch (RejectedExecutionException e) {
       connecting = false;
@@ -518,121 +507,13 @@ final class OutboundConnection {
     }
   }
 
-  /**
-   * Tries the routes to the peer in order, until a handshake succeeds. Pending requests fail only
-   * after the last route, because an outdated address may now belong to another host. Runs on the
-   * network thread.
-   */
-  private final class ConnectAttempt
-      implements ClientHandshake.HandshakeCallback, OutdatedPeerCheck.FailureListener {
-    private final List<MemberEndpoint> routes;
-
-    /** One reason for each failed route, so its size is the index of the current route. */
-    private final List<String> failures = new ArrayList<>();
-
-    /** Completes with true if the peer was reached, but its release is still unknown. */
-    private final CompletableFuture<Boolean> ended = new CompletableFuture<>();
-
-    private boolean undecided;
-    private boolean reachedAnyHost;
-    private @Nullable HandshakeResponse nonMemberRejection;
-
-    ConnectAttempt(List<MemberEndpoint> routes) {
-      this.routes = routes;
-    }
-
-    private MemberEndpoint route() {
-      return routes.get(Math.min(failures.size(), routes.size() - 1));
-    }
-
-    void tryNextRoute() {
-      if (failures.size() < routes.size()) {
-        var unused =
-            addressBook
-                .awaitAddresses(route())
-                .thenAcceptAsync(this::connect, bootstrap.config().group());
-        return;
-      }
-      if (nonMemberRejection != null && reasonNotConnected() != null) {
-        rejection = nonMemberRejection;
-      } else if (!reachedAnyHost) {
-        // The peer is unreachable, so an earlier rejection may be out of date.
-        rejection = null;
-      }
-      failPendingRequests(
-          routes.isEmpty() ? peerName + " is no longer a member" : String.join("; ", failures));
-      ended.complete(undecided);
-    }
-
-    private void failRoute(String reason) {
-      failures.add(routes.size() == 1 ? reason : "at " + route().text() + ": " + reason);
-      tryNextRoute();
-    }
-
-    private void connect(List<InetAddress> addresses) {
-      if (addresses.isEmpty()) {
-        failRoute("the host name " + route().host() + " does not resolve");
-        return;
-      }
-      InetAddress target = addresses.get(0);
-      try {
-        InetSocketAddress from = transport.server.sourceAddressFor(target);
-        boolean loopbackToRemote =
-            from != null
-                && from.getAddress().isLoopbackAddress()
-                && !target.isLoopbackAddress()
-                && !target.isAnyLocalAddress();
-        var unused =
-            bootstrap
-                .clone()
-                .handler(newHandshakeInitializer())
-                .connect(new InetSocketAddress(target, route().port()), from)
-                .addListener(
-                    done -> {
-                      blockedByLoopback = loopbackToRemote && !done.isSuccess();
-                      if (done.isSuccess()) {
-                        reachedAnyHost = true;
-                      } else {
-                        failRoute(
-                            loopbackToRemote
-                                ? "this member uses a loopback address, from which it cannot reach "
-                                    + target.getHostAddress()
-                                : String.valueOf(done.cause().getMessage()));
-                      }
-                    });
-      } catch (IOException | RuntimeException e) {
-        failRoute(Objects.requireNonNullElse(e.getMessage(), e.toString()));
-      }
-    }
-
-    private ChannelInitializer<Channel> newHandshakeInitializer() {
-      return new ChannelInitializer<>() {
-        @Override
-        protected void initChannel(Channel newChannel) {
-          new ClientHandshake(transport, peerName, ConnectAttempt.this)
-              .addHandlersToPipeline(newChannel);
-        }
-      };
-    }
-
+  /** Applies the outcome of a connection attempt to the connection and its pending requests. */
+  private final class AttemptListener implements ConnectAttempt.Listener {
     @Override
-    public void onAccepted(Channel newChannel, int level) {
-      newChannel.pipeline().addLast("frames", TransportFrame.newFrameDecoder());
-      if (level >= ProtocolLevel.OLDEST_PEER) {
-        use(newChannel);
-      } else {
-        newChannel
-            .pipeline()
-            .addLast(
-                "level", new OutdatedPeerCheck(transport::toWire, () -> use(newChannel), this));
-      }
-    }
-
-    private void use(Channel newChannel) {
+    public void onConnected(Channel newChannel, MemberEndpoint route) {
       newChannel.pipeline().addLast("answers", new ResponseHandler());
       outdated = false;
-      switchToNewChannel(newChannel, route());
-      ended.complete(false);
+      switchToNewChannel(newChannel, route);
     }
 
     @Override
@@ -640,17 +521,27 @@ final class OutboundConnection {
       outdated = true;
       rejection = null;
       failPendingRequests("it runs a release before 1.3.0");
-      ended.complete(false);
     }
 
     @Override
-    public void onUndecided(String reason) {
-      undecided = true;
-      failRoute(reason);
+    public void onNoRouteLeft(
+        String reason, boolean reachedAnyHost, @Nullable HandshakeResponse nonMemberRejection) {
+      if (nonMemberRejection != null && reasonNotConnected() != null) {
+        rejection = nonMemberRejection;
+      } else if (!reachedAnyHost) {
+        // The peer is unreachable, so an earlier rejection may be out of date.
+        rejection = null;
+      }
+      failPendingRequests(reason);
     }
 
     @Override
-    public void onFailed(String reason) {
+    public void onTcpConnectEnded(boolean failedFromLoopback) {
+      blockedByLoopback = failedFromLoopback;
+    }
+
+    @Override
+    public void onHandshakeFailed(MemberEndpoint route, String reason) {
       boolean first;
       synchronized (lock) {
         first =
@@ -658,25 +549,8 @@ final class OutboundConnection {
       }
       if (first) {
         log.warn(
-            "{} cannot connect to {} at {}: {}.",
-            identity.self(),
-            peerName,
-            route().text(),
-            reason);
+            "{} cannot connect to {} at {}: {}.", identity.self(), peerName, route.text(), reason);
       }
-    }
-
-    @Override
-    public void onRejectedByPeer(HandshakeResponse response) {
-      if (response.isRejectedAsNonMember() || response.isClusterDissolved()) {
-        nonMemberRejection = response;
-      }
-      onFailed("the peer refused the connection: " + response.text());
-    }
-
-    @Override
-    public void onConnectionLost(String reason) {
-      failRoute(reason);
     }
   }
 
