@@ -1,7 +1,5 @@
 package io.ssyncd.log.atomix;
 
-import com.esotericsoftware.kryo.Kryo;
-import io.atomix.utils.time.LogicalTimestamp;
 import io.ssyncd.log.Committed;
 import io.ssyncd.log.Durability;
 import io.ssyncd.log.LogConfig;
@@ -14,23 +12,13 @@ import io.ssyncd.log.Outcome;
 import io.ssyncd.log.ReplicaState;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.log.Role;
-import io.ssyncd.log.SharedKey;
 import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.atomix.base.AtomixTuning;
-import io.ssyncd.log.atomix.base.ChecksummedFile;
 import io.ssyncd.log.atomix.client.PendingOperation;
-import io.ssyncd.log.atomix.disk.FreeSpace;
-import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
 import io.ssyncd.log.atomix.net.NetworkFaultInjector;
-import io.ssyncd.log.atomix.net.Transport;
-import io.ssyncd.log.atomix.net.TransportIdentity;
-import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
-import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
-import io.ssyncd.log.atomix.storage.BackupInstaller;
-import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
@@ -40,48 +28,37 @@ import io.ssyncd.log.internal.LogCursor;
 import io.ssyncd.log.internal.LogFigures;
 import io.ssyncd.log.internal.LogMember;
 import io.ssyncd.log.internal.SnapshotCheck;
-import io.ssyncd.log.tls.internal.CredentialsException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.net.BindException;
 import java.nio.ByteBuffer;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Comparator;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.SortedMap;
-import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Implements the replicated log on Atomix Raft 3.1.12. Other classes in this package enforce the
  * Raft guarantees that Atomix does not, and each documents the defect that it works around.
  */
 public final class AtomixLog implements ReplicatedLog {
-  private static final Logger log = LoggerFactory.getLogger(AtomixLog.class);
   private static final Duration CLOSE_TRANSFER_TIMEOUT = Duration.ofSeconds(2);
 
   private static final LogStatus NOT_STARTED =
       new LogStatus(Role.INACTIVE, null, 0, 0, 0, /* quorum= */ false);
   private static final Duration TRANSFER_TIMEOUT = Duration.ofSeconds(5);
-  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(5);
 
   private final LogConfig config;
   private final AtomixTuning tuning;
-  private final NetworkFaultInjector partitionFilter;
-  private final LogSyncer.@Nullable FsyncTarget disk;
+  private final LogOpener opener;
   private final AtomicBoolean startCalled = new AtomicBoolean();
-  private volatile boolean membersChecked;
   private volatile @Nullable LocalRaftMember localMember;
   private volatile @Nullable InitialState backup;
   private volatile byte[] statusMessage = new byte[0];
@@ -115,8 +92,7 @@ public final class AtomixLog implements ReplicatedLog {
       LogSyncer.@Nullable FsyncTarget disk) {
     this.config = config;
     this.tuning = tuning;
-    this.partitionFilter = partitionFilter;
-    this.disk = disk;
+    this.opener = new LogOpener(config, tuning, partitionFilter, disk);
   }
 
   private static LogSyncer.@Nullable FsyncTarget createFsyncTargetIfEnabled(LogConfig config) {
@@ -135,7 +111,7 @@ public final class AtomixLog implements ReplicatedLog {
    */
   @Override
   public boolean isEmpty() {
-    return !BackupInstaller.hasJoinedCluster(config.directory());
+    return opener.isEmpty();
   }
 
   /**
@@ -169,27 +145,7 @@ public final class AtomixLog implements ReplicatedLog {
    */
   @Override
   public void checkBeforeStart() throws LogRefusedException {
-    if (config.tls().isEmpty() && sharedKey().isEmpty() && !config.plainText()) {
-      throw new LogRefusedException(
-          "This member does not start, because its traffic would be neither encrypted nor"
-              + " authenticated. Call withTls(...) on its LogConfig, or withPlainText() on a"
-              + " network that you trust.");
-    }
-    if (membersChecked || FirstStartCheck.hasPassed(config)) {
-      return;
-    }
-    Map<String, LogConfig.MemberAddress> members = new HashMap<>(config.members());
-    try {
-      members.putAll(knownMembers(config.directory()));
-    } catch (UncheckedIOException e) {
-      log.debug("The stored member list is unreadable, which the start will report.", e);
-    }
-    if (members.size() > 1) {
-      Transport transport = createTransport();
-      transport.setMembers(MemberEndpoint.of(members));
-      FirstStartCheck.run(config, transport);
-    }
-    membersChecked = true;
+    opener.checkBeforeStart();
   }
 
   /**
@@ -206,9 +162,7 @@ public final class AtomixLog implements ReplicatedLog {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
-    checkBeforeStart();
-    refuseSecondClusterAfterRecovery();
-    LocalRaftMember member = openMember(machine, listener);
+    LocalRaftMember member = opener.open(machine, listener, backup);
     member.peers.setLocalStatusMessage(statusMessage);
     member.successorRanking = successorRanking;
     member.raftServer.catchUp.setSnapshotCheck(snapshotCheck);
@@ -226,35 +180,6 @@ public final class AtomixLog implements ReplicatedLog {
     }
   }
 
-  /** The founder of a cluster that has grown may still be configured as its only member. */
-  private void refuseSecondClusterAfterRecovery() throws LogRefusedException {
-    Path formerLog = Path.of(config.directory() + ".damaged");
-    if (config.members().size() > 1
-        || config.pairing().isPresent()
-        || backup != null
-        || !Files.isDirectory(formerLog)
-        || !isEmpty()) {
-      return;
-    }
-    String formerMembers;
-    try {
-      formerMembers = String.join(", ", knownMembers(formerLog).keySet());
-    } catch (UncheckedIOException unreadable) {
-      formerMembers = "unknown members";
-    }
-    if (!formerMembers.isEmpty() && !formerMembers.equals(config.member())) {
-      throw new LogRefusedException(
-          String.format(
-              "This member would form a second cluster, because %s names only %s, but its former"
-                  + " log belongs to a cluster of %s. List all members, and start it again. To form"
-                  + " a new, empty cluster instead, rename %s.",
-              config.audience().choose("cluster.members", "members(...)"),
-              config.member(),
-              formerMembers,
-              formerLog));
-    }
-  }
-
   /**
    * Returns the member list stored in a log directory, or an empty map if none is stored.
    *
@@ -263,8 +188,7 @@ public final class AtomixLog implements ReplicatedLog {
    * @hidden
    */
   public static SortedMap<String, LogConfig.MemberAddress> knownMembers(Path directory) {
-    byte[] stored = new ChecksummedFile(directory, "members", MemberList.MAX_BYTES).read();
-    return stored == null ? new TreeMap<>() : MemberList.decode(stored).members();
+    return LogOpener.knownMembers(directory);
   }
 
   @Override
@@ -667,155 +591,5 @@ public final class AtomixLog implements ReplicatedLog {
   private static <T> CompletableFuture<T> logNotRunningFailure() {
     return CompletableFuture.failedFuture(
         new LogUnavailableException("the Raft log is not running"));
-  }
-
-  // ---- Startup ----
-
-  /**
-   * Creates the local member without contacting any other member.
-   *
-   * @throws LogRefusedException if the directory, the free disk space, the address or the JVM
-   *     prevents the start
-   */
-  private LocalRaftMember openMember(StateMachine machine, LogListener listener)
-      throws LogRefusedException {
-    requireSunMiscUnsafeAccess();
-    LogFiles files = new LogFiles(config);
-    files.ensureWritableDirectory();
-    BackupInstaller.discardInterruptedRestore(config.directory());
-    boolean alone = config.pairing().filter(LogConfig.Pairing::alone).isPresent();
-    if (isEmpty() || alone) {
-      // Any other member needs no new file. It starts paused, and serves from its stored log.
-      requireFreeSpace(new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience()));
-    }
-    VoteAndAckFiles ledgers = VoteAndAckFiles.open(config.directory());
-    try {
-      long last = files.verifyAndRecoverLog(ledgers);
-      if (alone) {
-        ForceNewCluster.resetToSingleMemberCluster(config, last);
-      }
-      return openMember(
-          ledgers, new LogEndTracker(ledgers.acks().acknowledgedTerm(), last), machine, listener);
-    } catch (LogRefusedException | RuntimeException e) {
-      ledgers.close();
-      throw e;
-    }
-  }
-
-  /**
-   * Fails early if the JVM denies access to sun.misc.Unsafe, as Java 24 and later can. Kryo 4 needs
-   * that class to access fields.
-   */
-  private static void requireSunMiscUnsafeAccess() throws LogRefusedException {
-    try {
-      var unused = new Kryo().register(LogicalTimestamp.class);
-    } catch (IllegalArgumentException e) {
-      throw new LogRefusedException(
-          "This Java runtime denies access to sun.misc.Unsafe, which the Raft log needs. Start Java"
-              + " with --sun-misc-unsafe-memory-access=allow.",
-          e);
-    }
-  }
-
-  private static void requireFreeSpace(FreeSpace space) throws LogRefusedException {
-    try {
-      FreeSpace.Measurement measurement = space.measure();
-      if (measurement.level() == FreeSpace.FreeSpaceLevel.BELOW_MINIMUM) {
-        throw new LogRefusedException(
-            "Cannot start because "
-                + space.describeFreeAndRequiredSpace(measurement.freeBytes())
-                + ". Free some disk space"
-                + space.audience().choose(" or lower cluster.min-free", "")
-                + ", then start this member again.");
-      }
-    } catch (IOException e) {
-      throw new LogRefusedException(
-          "Cannot determine the free disk space in " + space.directory() + ": " + e, e);
-    }
-  }
-
-  private LocalRaftMember openMember(
-      VoteAndAckFiles voteAndAckFiles,
-      LogEndTracker logEndTracker,
-      StateMachine machine,
-      LogListener listener)
-      throws LogRefusedException {
-    Transport transport = startTransport();
-    try {
-      return new LocalRaftMember(
-          config,
-          tuning,
-          transport,
-          disk,
-          voteAndAckFiles,
-          logEndTracker,
-          machine,
-          listener,
-          backup);
-    } catch (RuntimeException e) {
-      transport.stop(STOP_TIMEOUT);
-      throw new LogRefusedException(
-          "Cannot open the Raft log in " + config.directory() + ": " + e, e);
-    }
-  }
-
-  private Transport startTransport() throws LogRefusedException {
-    try {
-      Transport transport = createTransport();
-      transport.start();
-      return transport;
-    } catch (IOException | IllegalArgumentException e) {
-      boolean mayNeedListen = config.listen().isEmpty() && e instanceof BindException;
-      throw new LogRefusedException(
-          String.format(
-              "Cannot listen on %s, the %s of %s: %s.%s",
-              config.listenAddress().text(),
-              config.listen().isPresent() ? "listen address" : "address",
-              config.member(),
-              e.getMessage(),
-              mayNeedListen
-                  ? " If NAT or a sidecar forwards that address to this host, set the local address"
-                      + " with "
-                      + config.audience().choose("cluster.listen.", "listen(...).")
-                  : ""),
-          e);
-    }
-  }
-
-  private Transport createTransport() throws LogRefusedException {
-    Map<String, MemberEndpoint> members = MemberEndpoint.of(config.members());
-    try {
-      return createTransport(
-          new TransportIdentity(
-              config.cluster(),
-              config.member(),
-              members,
-              config.listen().map(at -> new MemberEndpoint(at.host(), at.port())).orElse(null),
-              config.audience()));
-    } catch (CredentialsException e) {
-      throw new LogRefusedException(
-          config
-                  .audience()
-                  .choose("cluster.tls." + e.part().word(), "Cannot use the directory in tls(...)")
-              + ": "
-              + e.getMessage(),
-          e);
-    } catch (IllegalArgumentException e) {
-      throw new LogRefusedException("Cannot start: " + e.getMessage() + ".", e);
-    }
-  }
-
-  private Optional<SharedKey> sharedKey() {
-    return config.key().or(() -> config.pairing().flatMap(LogConfig.Pairing::key));
-  }
-
-  private Transport createTransport(TransportIdentity identity) throws CredentialsException {
-    if (config.tls().isPresent()) {
-      return Transport.withTls(identity, config.allow(), config.tls().get(), partitionFilter);
-    }
-    Optional<SharedKey> key = sharedKey();
-    return key.isPresent()
-        ? Transport.withSharedKey(identity, config.allow(), key.get(), partitionFilter)
-        : new Transport(identity, config.allow(), partitionFilter);
   }
 }
