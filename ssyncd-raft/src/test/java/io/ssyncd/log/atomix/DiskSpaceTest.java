@@ -12,6 +12,7 @@ import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogWarning;
 import io.ssyncd.log.atomix.disk.FreeSpace;
+import io.ssyncd.log.atomix.disk.SegmentFiles;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import io.ssyncd.log.internal.LogMember;
@@ -249,6 +250,81 @@ class DiskSpaceTest {
       Files.delete(mountPoint.resolve("filler"));
       cluster.awaitConvergence();
       assertLeadsAgain(full);
+    }
+  }
+
+  /** Erasing the incomplete write needs blocks, as every overwrite does on btrfs. */
+  @Test
+  void memberStartsWithAnIncompleteWriteAndWithoutAFreeBlock() throws Exception {
+    try (LogCluster cluster = cluster(8L * MIB).startAll()) {
+      cluster.leader().propose("one");
+      cluster.awaitConvergence();
+      cluster.kill("m1");
+      Path segment = SegmentFiles.segmentPath(mountPoint, LogFiles.PREFIX, 1);
+      int staleOffset = (int) Files.size(segment) - 2;
+      assertThat(run("fallocate", "--dig-holes", segment.toString())).isTrue();
+      try (RandomAccessFile file = new RandomAccessFile(segment.toFile(), "rw")) {
+        file.seek(staleOffset);
+        file.write(1);
+      }
+      takeEveryBlock();
+
+      Node full = cluster.start("m1");
+      awaitPause(full);
+      assertThat(full.machine().entries()).containsExactly("one");
+
+      Files.delete(mountPoint.resolve("filler"));
+      assertLeadsAgain(full);
+      assertThat(Files.readAllBytes(segment)[staleOffset]).isZero();
+    }
+  }
+
+  /**
+   * A thin volume runs out of space during the flush, while its file system reports free space.
+   * ext4 then marks the lost pages as clean, so the next flush succeeds without writing them.
+   */
+  @Test
+  void entriesOfAFailedFlushReachTheDiskBeforeTheyAreAcknowledged() throws Exception {
+    Path pool = mountPoint;
+    String image = pool.resolve("thin.img").toString();
+    Path volume = Files.createDirectory(directory.resolve("m2"));
+    // Without a journal, the failed write does not turn the file system read-only.
+    assumeTrue(
+        run("mkfs.ext4", "-q", "-b", "4096", "-O", "^has_journal", image, "256M")
+            && run("mount", "-o", "loop,errors=continue", image, volume.toString()),
+        "NOT TESTED: a failed flush, because no loop device can be mounted");
+    Files.delete(volume.resolve("lost+found"));
+    try (LogCluster cluster = cluster(MIB)) {
+      // m1 would share its disk with the pool. Without it, every commit needs m2.
+      cluster.startAll().leader().propose("one");
+      cluster.awaitConvergence();
+      cluster.kill("m1");
+      Node leader = cluster.node("m3");
+      assertLeadsAgain(leader);
+      Node thin = cluster.node("m2");
+      takeEveryBlock();
+      for (int i = 0; thin.listener().haltReason() == null; i++) {
+        CompletableFuture<?> commit = leader.proposeAsync(i + "x".repeat(100_000));
+        await()
+            .atMost(LogCluster.TIMEOUT)
+            .until(() -> commit.isDone() || thin.listener().haltReason() != null);
+        assertThat(i).isLessThan(100);
+      }
+      assertThat(thin.listener().haltReason()).contains("cannot sync");
+
+      cluster.kill("m2");
+      Files.delete(pool.resolve("filler"));
+      cluster.start("m2");
+      assertLeadsAgain(leader);
+      cluster.awaitConvergence();
+      cluster.kill("m2");
+      await().atMost(LogCluster.TIMEOUT).until(() -> run("umount", volume.toString()));
+      assertThat(run("mount", "-o", "loop", image, volume.toString())).isTrue();
+
+      assertThat(cluster.start("m2").machine().entries().equals(leader.machine().entries()))
+          .isTrue();
+    } finally {
+      boolean unused = run("umount", "-l", volume.toString());
     }
   }
 

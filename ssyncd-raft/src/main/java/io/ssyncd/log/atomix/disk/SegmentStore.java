@@ -97,8 +97,8 @@ public final class SegmentStore implements Closeable {
       Path path, long number, long firstIndex, long lastIndex, int appendOffset) {}
 
   /**
-   * Opens a log that {@link RaftLogVerifier} has accepted. Call {@link #eraseStaleBytes} next, and
-   * then {@link #evictUnusedPages}.
+   * Opens a log that {@link RaftLogVerifier} has accepted. Before the first append or sync, call
+   * {@link #rewriteAfter}, {@link #eraseStaleBytes} and {@link #evictUnusedPages}, in this order.
    *
    * @param prefix the prefix of the file names, which have the form {@code prefix-NUMBER.log}
    */
@@ -262,6 +262,29 @@ public final class SegmentStore implements Closeable {
   }
 
   /**
+   * Writes the entries after the index again, with the headers of the segments that follow it.
+   * After a failed sync, Linux can keep the lost pages in its cache and mark them as clean. They
+   * then pass the checks at startup, but the next sync would succeed without writing them.
+   */
+  public void rewriteAfter(long index) throws IOException {
+    for (Segment segment : segments.tailMap(segmentOf(index).firstIndex).values()) {
+      long last = lastIndexOfSegment(segment.firstIndex);
+      if (index >= last && index >= segment.firstIndex) {
+        continue;
+      }
+      int offset = index < segment.firstIndex ? 0 : offsetAfter(segment, index);
+      int end = segment.firstIndex == segments.lastKey() ? endOffset : offsetAfter(segment, last);
+      while (offset < end) {
+        int bytes = Math.min(PAGE_BYTES - offset % PAGE_BYTES, end - offset);
+        buffer.clear();
+        fillBuffer(segment, offset, bytes, bytes);
+        reserve.writeFully(segment.channel, buffer.flip(), offset);
+        offset += bytes;
+      }
+    }
+  }
+
+  /**
    * Zeroes the bytes after the last entry. The file is read backwards to avoid read-ahead.
    *
    * @return whether there were any, in which case the caller must sync before the next append
@@ -286,7 +309,7 @@ public final class SegmentStore implements Closeable {
    * them, partly as large folios. Java has no {@code posix_fadvise}, so the file is shortened and
    * extended again. A crash in between is harmless, because the end marker stays.
    *
-   * <p>May wait for the disk, so call it only at startup.
+   * <p>May wait for the disk, so call it only before the member takes up its Raft role.
    */
   public void evictUnusedPages() throws IOException {
     Segment segment = newest();

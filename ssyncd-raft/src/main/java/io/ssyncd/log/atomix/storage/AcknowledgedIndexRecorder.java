@@ -65,6 +65,11 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
     return disk == null ? Long.MAX_VALUE : syncedIndex;
   }
 
+  /** Like {@link #durableIndex}, but as stored on disk, so it is known before the first sync. */
+  long storedDurableIndex() {
+    return disk == null ? Long.MAX_VALUE : acks.acknowledgedIndex();
+  }
+
   /**
    * Removes the entries after {@code index}. The acknowledged index is lowered first, or the
    * startup check could report them as lost. The removal is synced, because the disk may reorder

@@ -35,6 +35,7 @@ public final class DiskSpaceMonitor implements Runnable {
   private final AtomicBoolean handingOver = new AtomicBoolean();
   private volatile Executor raftThread = Runnable::run;
   private volatile Runnable updateRole = () -> {};
+  private volatile Runnable postponedRepair = () -> {};
   private volatile @Nullable String lowSpaceWarning;
 
   /** Describes the disk while the log is paused, and is null otherwise. */
@@ -64,6 +65,11 @@ public final class DiskSpaceMonitor implements Runnable {
   public void attach(Executor thread, Runnable roleUpdater) {
     updateRole = roleUpdater;
     raftThread = thread;
+  }
+
+  /** The repair runs once, on the Raft thread, before the member takes up its role. */
+  void beforeFirstResume(Runnable repair) {
+    postponedRepair = repair;
   }
 
   public boolean isPaused() {
@@ -116,6 +122,8 @@ public final class DiskSpaceMonitor implements Runnable {
       // A leader that failed to append a command must not append the session's next one, so it
       // steps down even if the pause was shorter than the Raft thread's queue.
       updateRole.run();
+      postponedRepair.run();
+      postponedRepair = () -> {};
       pauseCause = null;
       writeFailure = null;
       log.info("The disk of {} has space again. The Raft log resumes.", space.directory());

@@ -83,13 +83,30 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     this.counters = guards.counters;
     this.space = guards.space;
     this.halt = guards.fatalErrorHandler;
+    if (space.isPaused()) {
+      space.beforeFirstResume(
+          () -> {
+            if (log.isOpen()) {
+              runAndHaltOnIoError(this::repairEndOfLog);
+            }
+          });
+    } else {
+      repairEndOfLog();
+    }
+    readLastEntry();
+  }
+
+  /**
+   * Repairs the effects of a crash or a failed sync after the last acknowledged entry. This needs
+   * disk space, so a member that starts paused postpones it. Such a member neither appends nor
+   * syncs.
+   */
+  private void repairEndOfLog() throws IOException {
+    segments.rewriteAfter(ledger.storedDurableIndex());
     if (segments.eraseStaleBytes()) {
       ledger.sync();
     }
-    if (!space.isPaused()) {
-      segments.evictUnusedPages();
-    }
-    readLastEntry();
+    segments.evictUnusedPages();
   }
 
   public void setObserver(Observer newObserver) {
