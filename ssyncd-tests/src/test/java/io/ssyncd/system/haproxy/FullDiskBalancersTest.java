@@ -1,8 +1,10 @@
 package io.ssyncd.system.haproxy;
 
+import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
@@ -11,6 +13,7 @@ import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
 import io.ssyncd.testkit.mishap.TmpfsDisk;
+import io.ssyncd.testkit.release.ControlSocketRequests;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
@@ -20,6 +23,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
 import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.AfterEach;
@@ -43,11 +47,20 @@ class FullDiskBalancersTest {
           .formatted("type string len 32 size 1k expire 5m peers ssyncd store http_req_cnt");
   private static final String STICKY =
       HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "a", "b", "c");
+  private static final String BANS =
+      """
+      backend bans
+        stick-table type string len 32 size 1k expire 30m peers ssyncd store gpt0
+      """;
   private static final List<String> CLIENTS = HaproxyProcess.cookies(0, 100);
   private static final Pattern METRICS_PORT = Pattern.compile("status page on port (\\d+)");
 
   @TempDir Path dir;
   private final Map<TestClusterMember, TmpfsDisk> disks = new HashMap<>();
+
+  /** The server of each client that came while nothing could be committed. */
+  private final Map<String, String> uncommittedClients = new HashMap<>();
+
   private HaproxyCluster cluster;
   private List<TestClusterMember> members;
 
@@ -81,9 +94,9 @@ class FullDiskBalancersTest {
   }
 
   @Test
-  void activeBalancersAreRefilledAndSumCounters() throws Exception {
+  void activeBalancersAreRefilledAndShareEntriesAndCounters() throws Exception {
     TestClusterMember leader =
-        start(RATES + STICKY, "haproxy { mode = active-active, summed-tables = [rates] }");
+        start(RATES + BANS + STICKY, "haproxy { mode = active-active, summed-tables = [rates] }");
     List<String> servers = populate(leader);
 
     fill(leader);
@@ -96,17 +109,21 @@ class FullDiskBalancersTest {
       }
     }
     assertCountersAreSummed("all-full");
+    for (TestClusterMember member : members) {
+      assertNewClientAndBanAreShared(member, "all-full-" + member.name());
+    }
     restartWithoutState(leader);
     assertRefilled(leader, servers);
     assertCountersAreSummed("restarted");
+    assertNewClientAndBanAreShared(leader, "restarted");
     assertNoneIsWithdrawn();
 
-    assertResumes(leader);
+    assertResumes();
   }
 
   @Test
-  void activeAndStandbyBalancersAreRefilled() throws Exception {
-    TestClusterMember first = start(STICKY, "haproxy.mode = active-standby");
+  void activeAndStandbyBalancersAreRefilledAndShareEntries() throws Exception {
+    TestClusterMember first = start(BANS + STICKY, "haproxy.mode = active-standby");
     List<String> servers = populate(first);
 
     TestClusterMember follower = cluster.daemons().followers().get(0);
@@ -119,13 +136,15 @@ class FullDiskBalancersTest {
     TestClusterMember last =
         members.stream().filter(each -> each != first && each != follower).findAny().orElseThrow();
     eventually(() -> assertThat(status(last)).contains("The disk is full on"));
+    assertNewClientAndBanAreShared(first, "majority-full");
 
     fill(last);
     restartWithoutState(first);
     assertRefilled(first, servers);
+    assertNewClientAndBanAreShared(first, "restarted");
     assertNoneIsWithdrawn();
 
-    assertResumes(first);
+    assertResumes();
   }
 
   private List<String> populate(TestClusterMember through) throws IOException {
@@ -145,7 +164,7 @@ class FullDiskBalancersTest {
     eventually(() -> assertThat(status(member)).contains("NO QUORUM: This member's disk is full"));
   }
 
-  /** Only the stored log can then supply the entries. */
+  /** Only the stored log can then supply the committed entries. */
   private void restartWithoutState(TestClusterMember member) throws Exception {
     member.kill();
     cluster.haproxy(member).close();
@@ -162,6 +181,42 @@ class FullDiskBalancersTest {
     haproxy.reload();
     cluster.awaitEntries(haproxy, "shop", CLIENTS.size());
     assertThat(haproxy.visit(CLIENTS)).isEqualTo(servers);
+    uncommittedClients.keySet().forEach(client -> awaitEntryAndBan(haproxy, client));
+  }
+
+  private void assertNewClientAndBanAreShared(TestClusterMember origin, String client)
+      throws IOException {
+    HaproxyProcess source = cluster.haproxy(origin);
+    uncommittedClients.put(client, source.visit(List.of(client)).get(0));
+    assertThat(source.command("set table bans key " + client + " data.gpt0 1")).isBlank();
+    cluster.proxies().forEach(haproxy -> awaitEntryAndBan(haproxy, client));
+    for (TestClusterMember member : members) {
+      assertThat(committed(member, "shop")).doesNotContainKey(client);
+      assertThat(committed(member, "bans")).isEmpty();
+    }
+  }
+
+  /** Sends no request, because that would create the entry. */
+  private void awaitEntryAndBan(HaproxyProcess haproxy, String client) {
+    eventually(
+        () -> {
+          assertThat(haproxy.command("show table shop key " + client))
+              .as("%s", haproxy.configFile())
+              .contains("server_key=" + uncommittedClients.get(client));
+          assertThat(haproxy.command("show table bans key " + client))
+              .as("%s", haproxy.configFile())
+              .contains("gpt0=1");
+        });
+  }
+
+  /** Returns the text of each record of a table in the member's replica, by key. */
+  private static Map<String, String> committed(TestClusterMember member, String table) {
+    ObjectNode request =
+        newRequest("show").put("kind", "haproxy").put("scope", table).put("reveal", true);
+    return ControlSocketRequests.send(member, request).items().stream()
+        .collect(
+            Collectors.toMap(
+                item -> item.path("key").asText(), item -> item.path("text").asText()));
   }
 
   private void assertCountersAreSummed(String key) throws IOException {
@@ -199,15 +254,23 @@ class FullDiskBalancersTest {
         });
   }
 
-  /** A client that came during the outage is committed afterwards, by the same processes. */
-  private void assertResumes(TestClusterMember through) throws IOException {
-    cluster.haproxy(through).visit(List.of("during-the-outage"));
+  /** The clients and bans of the outage are committed afterwards, by the same processes. */
+  private void assertResumes() throws IOException {
     for (TmpfsDisk disk : disks.values()) {
       disk.restoreFreeSpace();
     }
     cluster.awaitHealthy();
-    cluster.daemons().awaitRecordCount("haproxy", "shop", CLIENTS.size() + 1);
+    cluster
+        .daemons()
+        .awaitRecordCount("haproxy", "shop", CLIENTS.size() + uncommittedClients.size());
+    cluster.daemons().awaitRecordCount("haproxy", "bans", uncommittedClients.size());
     for (TestClusterMember member : members) {
+      for (String client : uncommittedClients.keySet()) {
+        assertThat(committed(member, "shop").get(client))
+            .contains("server=" + uncommittedClients.get(client) + ",");
+        assertThat(committed(member, "bans").get(client)).contains("gpt0=1");
+        awaitEntryAndBan(cluster.haproxy(member), client);
+      }
       assertThat(member.readDaemonLog())
           .contains("The Raft log resumes")
           .doesNotContain("halting", "\tat ");
