@@ -20,8 +20,10 @@ import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -77,9 +79,12 @@ final class LocalEntrySearch implements ReplicatedLog.Questions, AutoCloseable {
     SortedMap<String, String> failures = new TreeMap<>();
     searching.lockInterruptibly();
     try {
+      // The first page takes longest, so all balancers prepare theirs at once.
+      Map<String, CompletableFuture<byte[]>> firstPages = new LinkedHashMap<>();
+      balancers.forEach(each -> firstPages.put(each, requestPage(each, /* first= */ true)));
       for (String balancer : balancers) {
         try {
-          search(balancer, latest);
+          search(balancer, Objects.requireNonNull(firstPages.get(balancer)), latest);
         } catch (ExecutionException | MalformedEntryException e) {
           failures.put(balancer, FailureCause.messageOf(FailureCause.unwrap(e)));
         }
@@ -91,11 +96,12 @@ final class LocalEntrySearch implements ReplicatedLog.Questions, AutoCloseable {
     return new Result(latest.values(), failures);
   }
 
-  private void search(String balancer, Map<SessionKey, SessionRecord> latest)
+  private void search(
+      String balancer, CompletableFuture<byte[]> firstPage, Map<SessionKey, SessionRecord> latest)
       throws ExecutionException, MalformedEntryException, InterruptedException {
-    for (ByteBuffer page = fetchPage(balancer, /* first= */ true);
+    for (ByteBuffer page = await(firstPage);
         page.hasRemaining();
-        page = fetchPage(balancer, /* first= */ false)) {
+        page = await(requestPage(balancer, /* first= */ false))) {
       Kind kind = Kind.ofCode(page.get());
       byte[] name = new byte[Byte.toUnsignedInt(page.get())];
       page.get(name);
@@ -109,14 +115,16 @@ final class LocalEntrySearch implements ReplicatedLog.Questions, AutoCloseable {
     }
   }
 
-  private ByteBuffer fetchPage(String member, boolean first)
-      throws ExecutionException, InterruptedException {
+  private CompletableFuture<byte[]> requestPage(String member, boolean first) {
     byte[] request = {MemberRequest.LIST_LOCAL_ENTRIES.tag(), (byte) (first ? 1 : 0)};
-    boolean local = member.equals(context.name());
-    return ByteBuffer.wrap(
-        context
-            .runtime()
-            .await(local ? answer(member, request) : context.raft().ask(member, request)));
+    return member.equals(context.name())
+        ? answer(member, request)
+        : context.raft().ask(member, request);
+  }
+
+  private ByteBuffer await(CompletableFuture<byte[]> page)
+      throws ExecutionException, InterruptedException {
+    return ByteBuffer.wrap(context.runtime().await(page));
   }
 
   /** Handles {@link MemberRequest#LIST_LOCAL_ENTRIES}. */
