@@ -190,6 +190,14 @@ final class EntryReconciler implements Reconciler.Facts {
         != Action.Effect.WAIT;
   }
 
+  /** Leaves HAProxy and the mirror to the caller, and returns false if the change must wait. */
+  boolean proposeWithoutWriting(Observation.Changed change) {
+    StickEntry local = change.local();
+    ChangeProposer.Outcome outcome = decide(change, local.key(), local, null, /* propose= */ true);
+    return outcome == null
+        || (outcome.action().effect() != Action.Effect.WAIT && !outcome.refused());
+  }
+
   /** Returns the base of an entry that HAProxy has created again after {@code clear table}. */
   Base baseOfCleared(StickEntry entry) {
     ChangeProposer.Outcome outcome =
@@ -239,10 +247,10 @@ final class EntryReconciler implements Reconciler.Facts {
 
   /** Handles an entry of a full read that is no copy of a record. */
   void onRead(LocalEntry local) {
-    Action.Effect effect =
-        reconcile(local.entry().key(), local, null, /* propose= */ true).effect();
+    Action action = reconcile(local.entry().key(), local, null, /* propose= */ true);
+    Action.Effect effect = action.effect();
     if ((effect == Action.Effect.WRITE || effect == Action.Effect.ERASE) && member.writesAtOnce()) {
-      member.due.add(local.entry().key(), /* mayBeBan= */ false);
+      tables.observer.onRepairNeeded(local.entry(), action.wanted());
     }
   }
 

@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.link;
 
+import io.ssyncd.haproxy.peers.PeerProtocol;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.reconcile.Base;
 import io.ssyncd.haproxy.reconcile.ClearedEntries;
@@ -20,10 +21,17 @@ import org.jspecify.annotations.Nullable;
  * Turns what one HAProxy process reports, and what it fails to report, into {@link Observation}s.
  * It finds each entry's base, and decides nothing about the cluster. Does no I/O. Guarded by the
  * connection's lock.
+ *
+ * <p><b>A doubt about an entry's server never hides a ban or an unban.</b> The mirror is the base
+ * of the next update. It therefore takes over a decision only once that is proposed, or if a
+ * transfer explains it. Otherwise the entry stays unreported.
  */
 final class Observer {
   /** Limits the wait for the first write, which never comes if the configuration disables it. */
   private static final long MAX_WAIT_FOR_WRITE_NANOS = TimeUnit.SECONDS.toNanos(30);
+
+  /** Beyond this many deferred repairs, a full write makes the others. */
+  private static final int MAX_DEFERRED_REPAIRS = 65_536;
 
   private final LocalTables tables;
   private final MemberState member;
@@ -31,6 +39,7 @@ final class Observer {
   /** The keys that ssyncd wrote during the current read, whose data in that read may be older. */
   private final Set<OpaqueKey> writtenDuringRead = new HashSet<>();
 
+  private final Set<OpaqueKey> deferredRepairs = new HashSet<>();
   private boolean reading;
 
   /** Whether a read keeps the expired entries that HAProxy still lists. */
@@ -50,6 +59,21 @@ final class Observer {
     }
   }
 
+  /**
+   * Has an entry of a full read written or erased. HAProxy holds back its updates until the read
+   * ends, so an earlier write could overwrite a ban that it has not reported yet. Only a repair of
+   * a ban or a deletion is worth that risk.
+   */
+  void onRepairNeeded(StickEntry read, @Nullable StickEntry wanted) {
+    if (!reading || wanted == null || !hasSameBans(read, wanted)) {
+      member.due.add(read.key(), /* mayBeBan= */ false);
+    } else if (deferredRepairs.size() < MAX_DEFERRED_REPAIRS) {
+      deferredRepairs.add(read.key());
+    } else {
+      tables.requestFullWrite();
+    }
+  }
+
   void onReadStarted() {
     reading = true;
     member.fullReads.incrementAndGet();
@@ -63,6 +87,8 @@ final class Observer {
   void onReadCompleted() {
     reading = false;
     writtenDuringRead.clear();
+    deferredRepairs.forEach(key -> member.due.add(key, /* mayBeBan= */ false));
+    deferredRepairs.clear();
     tables.transfers.onReadCompleted();
     tables.checks.onCompleted();
     tables.mirrors.onReadCompleted();
@@ -137,9 +163,16 @@ final class Observer {
       onChanged(mirror, entry, before, /* live= */ false);
       return;
     } else if (now == null) {
-      now = new LocalEntry(entry, LocalEntry.Origin.UNREPORTED);
+      now = unreported(entry, before, /* live= */ false);
       if (member.cleared.isAbsent(entry.key())) {
         member.cleared.forget(entry.key());
+      }
+    } else if (now.origin() == LocalEntry.Origin.SUSPECT
+        && (before != null || !tables.isWritten())
+        && !tables.transfers.explainsDecisions(entry)) {
+      StickEntry nameless = withUnknownServer(entry);
+      if (!proposeDecisions(nameless, before, /* live= */ false)) {
+        now = new LocalEntry(nameless, LocalEntry.Origin.UNREPORTED);
       }
     }
     tables.mirrors.put(mirror, now);
@@ -173,15 +206,16 @@ final class Observer {
         && current.hasServer()
         && (!live || (entry.serverId() != 0 && entry.serverId() != current.serverId()))) {
       // A later read names the server, and reports a move as a change; see UnknownServerRecovery.
+      LocalEntry known = Objects.requireNonNull(before);
+      boolean keepsKnown =
+          (live && hasSameBans(entry, current)) || !proposeDecisions(entry, known, live);
       tables.mirrors.put(
           mirror,
-          live
-              ? Objects.requireNonNull(before)
+          keepsKnown
+              ? known
               : new LocalEntry(
                   entry.withServerOf(current),
-                  entry.serverId() == current.serverId() || entry.serverId() == 0
-                      ? LocalEntry.Origin.SUSPECT
-                      : Objects.requireNonNull(before).origin()));
+                  hasOtherServer(entry, current) ? known.origin() : LocalEntry.Origin.SUSPECT));
       return;
     }
     boolean named = !entry.hasUnknownServer() || (current != null && current.hasServer());
@@ -190,10 +224,63 @@ final class Observer {
             ? describe(entry.hasUnknownServer() ? entry.withServerOf(current) : entry, before, live)
             : null;
     if (change == null) {
-      tables.mirrors.put(mirror, new LocalEntry(entry, LocalEntry.Origin.UNREPORTED));
+      tables.mirrors.put(mirror, unreported(entry, before, live));
     } else {
       tables.reconciler.onChanged(change, before);
     }
+  }
+
+  /** Proposes the decisions first if the base that reveals them is about to leave the mirror. */
+  private LocalEntry unreported(StickEntry entry, @Nullable LocalEntry before, boolean live) {
+    if (before != null && !before.isUnreported() && !before.hasTrustedServer()) {
+      // After a failure, the entry is compared with the base from its ancestry.
+      boolean unused = proposeDecisions(entry, before, live);
+    }
+    return new LocalEntry(entry, LocalEntry.Origin.UNREPORTED);
+  }
+
+  /**
+   * Proposes an entry's bans and unbans without its server. Changes neither HAProxy nor the mirror.
+   *
+   * @return false if that must wait
+   */
+  private boolean proposeDecisions(StickEntry entry, @Nullable LocalEntry before, boolean live) {
+    Observation.Changed change;
+    if (before == null || before.isUnreported()) {
+      change = tables.isWritten() ? describeUnreported(entry, live) : null;
+    } else if (hasSameBans(entry, before.entry())) {
+      return true;
+    } else {
+      Base base = doubtIfRecreated(entry, tables.out.recentWrites.baseOf(entry, before));
+      change = new Observation.Changed(entry, base, versionOf(entry), live);
+    }
+    return change != null
+        && member.proposer.hasReplica()
+        && tables.reconciler.proposeWithoutWriting(
+            new Observation.Changed(
+                withUnknownServer(entry), change.base(), change.version(), live));
+  }
+
+  /** Compares the decisions of two entries with one layout, apart from their servers. */
+  static boolean hasSameBans(StickEntry one, StickEntry other) {
+    return one.withServerOf(other).hasSameDecisionsAs(other);
+  }
+
+  private static StickEntry withUnknownServer(StickEntry entry) {
+    return new StickEntry(
+        entry.key(),
+        entry.layout(),
+        entry.usedMs(),
+        PeerProtocol.UNKNOWN_SERVER,
+        entry.serverId(),
+        entry.values);
+  }
+
+  /** Compares the IDs if a name is unknown. Only ssyncd writes the ID 0, so that is no move. */
+  private static boolean hasOtherServer(StickEntry entry, StickEntry old) {
+    return entry.server().length() > 0 && (entry.hasUnknownServer() || old.hasUnknownServer())
+        ? entry.serverId() != 0 && entry.serverId() != old.serverId()
+        : !entry.server().equals(old.server());
   }
 
   /** Returns null if the base cannot be known yet. */
@@ -247,18 +334,32 @@ final class Observer {
     if (local == null) {
       return new Observation.Missing(member.cleared.get(key));
     }
-    if (local.origin() == LocalEntry.Origin.SUSPECT
-        || (local.entry().hasUnknownServer()
-            && (local.entry().serverId() == 0 || !tables.isWritten()))) {
-      // Only ssyncd writes the ID 0, so no client has changed the server since.
+    if (local.origin() == LocalEntry.Origin.SUSPECT) {
       return new Observation.Overwritten(local.entry());
     }
     if (local.entry().hasUnknownServer()) {
-      return null;
+      // Only ssyncd writes the ID 0, so no client has changed the server since.
+      return local.entry().serverId() == 0 || !tables.isWritten() ? observeNameless(local) : null;
     }
     return local.isUnreported()
         ? describeUnreported(local.entry(), /* live= */ false)
         : new Observation.Unchanged(local);
+  }
+
+  /** The entry gets the replicated server, but keeps the decisions that its base lacks. */
+  private @Nullable Observation observeNameless(LocalEntry local) {
+    StickEntry entry = local.entry();
+    if (local.isUnreported()) {
+      Observation.Changed change = describeUnreported(entry, /* live= */ false);
+      if (change == null) {
+        return null;
+      }
+      StickEntry blank = StickEntry.blank(entry.key(), entry.layout(), entry.usedMs());
+      if (!hasSameBans(entry, Objects.requireNonNullElse(change.base().entry(), blank))) {
+        return change;
+      }
+    }
+    return new Observation.Overwritten(entry);
   }
 
   /** HAProxy reports neither expiry nor eviction, and a new entry's zeros are no unban. */
@@ -277,8 +378,8 @@ final class Observer {
     }
     Scope scope = entry.key().scope();
     boolean recreated =
-        old.hasServer()
-            && !old.server().equals(entry.server())
+        old.server().length() > 0
+            && hasOtherServer(entry, old)
             && (entry.lacksValueOf(old) || entry.server().length() == 0);
     LossLog.Outcome doubt = null;
     if (old.usedMs() <= tables.evictions.evictableUpToMs(tables.mirrors.of(scope))) {

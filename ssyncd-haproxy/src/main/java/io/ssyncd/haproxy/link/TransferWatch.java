@@ -196,6 +196,12 @@ final class TransferWatch {
     return misnamed ? new LocalEntry(entry, LocalEntry.Origin.SUSPECT) : null;
   }
 
+  /** Returns whether an earlier process had the bans of an entry that {@link #explain} suspects. */
+  boolean explainsDecisions(StickEntry entry) {
+    return replaced.versionsOf(entry.key(), entry.serverId()).stream()
+        .anyMatch(old -> Observer.hasSameBans(old.convertTo(entry.layout(), entry), entry));
+  }
+
   /** Compares only the data types that both versions have, because a reload can change them. */
   private static boolean isCopyOf(StickEntry old, StickEntry read) {
     return old.convertTo(read.layout(), read).hasSameDataAs(read);
