@@ -4,6 +4,7 @@ import static io.ssyncd.node.TestCluster.F1;
 import static io.ssyncd.node.TestCluster.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.ssyncd.log.Durability;
@@ -40,8 +41,10 @@ import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -269,6 +272,36 @@ class EndpointsOnAtomixTest {
     behind.kill();
     OwnFiles.deleteRecursively(directory.resolve(name).resolve("log"));
     assertThat(start(name).previouslySynced()).isEmpty();
+  }
+
+  @Test
+  void ownSnapshotWaitsForTheMarkAndYieldsToAStop() throws Exception {
+    startCluster("a", "b", "c");
+    put("first");
+    Member member = running.get(leader().name.equals("c") ? "b" : "c");
+    String name = member.name;
+    member.channel.markSynced(member.channel.state().appliedIndex(), NOTE);
+    Path file = directory.resolve(name).resolve("synced-" + F1.kind().word());
+    awaitThat(() -> Files.exists(file) && Files.size(file) > 0);
+    put("second");
+    CompletableFuture<Void> held = member.log.snapshot();
+    assertThatThrownBy(() -> held.get(2, TimeUnit.SECONDS)).isInstanceOf(TimeoutException.class);
+    member.stop();
+
+    Member next = start(name);
+    assertThat(next.previouslySynced().orElseThrow().records().count(F1.kind())).isEqualTo(1);
+    awaitThat(() -> next.channel.isCaughtUp());
+    CompletableFuture<Void> released = next.log.snapshot();
+    awaitThat(
+        () -> {
+          next.channel.markSynced(next.channel.state().appliedIndex(), NOTE);
+          return released.isDone();
+        });
+    next.stop();
+
+    assertThat(released).isCompleted();
+    assertThat(start(name).previouslySynced().orElseThrow().records().count(F1.kind()))
+        .isEqualTo(2);
   }
 
   @Test

@@ -113,7 +113,9 @@ final class Ancestry {
   boolean isNewProcess() {
     SyncedReplica base = storedBase();
     Bytes identity =
-        base != null ? base.note() : previous == null ? Bytes.EMPTY : previous.process.identity();
+        base != null
+            ? SyncMark.processOf(base)
+            : previous == null ? Bytes.EMPTY : previous.process.identity();
     return !(followsSameProcess && tables.process.reconnected)
         && (identity.length() == 0 || !identity.equals(tables.process.identity()));
   }
@@ -138,6 +140,9 @@ final class Ancestry {
         previous != null && old.entry().layout().equals(local.layout())
             ? previous.out.recentWrites.baseOf(local, old)
             : Base.kept(old.entry().convertTo(local.layout(), local), old.isCopy());
+    if (mayHaveExpiredEarly()) {
+      return base.maybeRecreated();
+    }
     if (!isNewProcess()) {
       return base;
     }
@@ -145,6 +150,11 @@ final class Ancestry {
       return null;
     }
     return Boolean.TRUE.equals(kept) ? base : base.maybeRecreated();
+  }
+
+  private boolean mayHaveExpiredEarly() {
+    SyncedReplica base = storedBase();
+    return base != null && SyncMark.hasWrongLifetimes(base, member);
   }
 
   private @Nullable LocalEntry versionOf(OpaqueKey key, TableLayout layout) {
@@ -202,7 +212,7 @@ final class Ancestry {
 
   /** Adds the bases that HAProxy lacks to the mirrors, so that the next read finds them missing. */
   Expectation expectMissingEntries() {
-    if (!Boolean.TRUE.equals(kept)) {
+    if (!Boolean.TRUE.equals(kept) || mayHaveExpiredEarly()) {
       return Expectation.NONE;
     }
     int before = tables.size();
@@ -288,6 +298,7 @@ final class Ancestry {
     previous = null;
     stored = false;
     channel.releaseSynced();
+    SyncMark.saveIfWithoutQuorum(tables);
   }
 
   /** Returns whether every entry is its own base, or is known to be new. */

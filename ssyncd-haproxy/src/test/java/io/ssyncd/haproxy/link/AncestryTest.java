@@ -79,6 +79,25 @@ class AncestryTest {
   }
 
   @Test
+  void aZeroLiftsABanAlthoughThePreviousDaemonNeverHadAQuorum() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000; isolate b");
+    cluster.balancer("b").reboot();
+    cluster.run("expect gpt0=1 on b; stop b; wait 2000; lift on b; heal; start b; wait 2000");
+    cluster.run("expect server=web1 gpt0=0 on all");
+  }
+
+  @Test
+  void aBanThatAWrongGuessOfTheTimeLetExpireIsNotLifted() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000; isolate b");
+    ScriptedBalancer rebooted = cluster.balancer("b");
+    rebooted.clockErrorMs = TestEntries.EXPIRE_MS;
+    rebooted.reboot();
+    cluster.run("expect none on b; stop b; wait 2000; set server=web1 on b; heal");
+    rebooted.clockErrorMs = 0;
+    cluster.run("start b; wait 2000; expect server=web1 gpt0=1 on all");
+  }
+
+  @Test
   void aBanThatTheOldProcessNeverReadIsNotLifted() {
     cluster.run("commit server=web1; wait 2000");
     StickEntry transferred = leader.entry(KEY);

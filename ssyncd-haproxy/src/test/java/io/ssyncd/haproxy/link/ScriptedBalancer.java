@@ -46,10 +46,15 @@ public final class ScriptedBalancer
   final InMemoryReplicatedState replica = new InMemoryReplicatedState();
   private HaproxyLink link;
   private SyncedReplica mark;
+
+  /** The mark that the daemon itself has saved. Only one without a quorum does so here. */
+  private SyncedReplica savedMark;
+
   private Instant processStart = Instant.EPOCH;
   private int applied;
   private long basis;
   private boolean caughtUp;
+  private boolean startsEmpty;
 
   /** HAProxy's entry while the daemon is stopped. */
   private StickEntry unobserved;
@@ -64,6 +69,7 @@ public final class ScriptedBalancer
   boolean writes = true;
   boolean erasing;
   int proposals;
+  long clockErrorMs;
 
   ScriptedBalancer(ScriptedCluster cluster, String name) {
     this.cluster = cluster;
@@ -92,7 +98,7 @@ public final class ScriptedBalancer
                 Duration.ofMillis(100),
                 10,
                 1_000_000,
-                HostClock.steady(cluster.time::nowMs),
+                HostClock.steady(() -> cluster.time.nowMs() + clockErrorMs),
                 Connector.system()));
     link.member.proposer.setChannel(this);
     link.member.proposer.direct().setPeers(this);
@@ -101,6 +107,10 @@ public final class ScriptedBalancer
     running = true;
     tables = null;
     connect();
+    if (startsEmpty) {
+      startsEmpty = false;
+      tables.onStartedEmpty();
+    }
     if (cluster.reachesLog(this)) {
       applyLog();
     }
@@ -114,11 +124,25 @@ public final class ScriptedBalancer
 
   void stopDaemon(boolean keepsBase) {
     unobserved = entry();
-    InMemoryReplicatedState copy = new InMemoryReplicatedState();
-    cluster.log.subList(0, applied).forEach(entry -> entry.applyTo(copy));
-    mark = keepsBase ? new SyncedReplica(copy.table(), tables.process.identity()) : null;
+    mark = !keepsBase ? null : caughtUp ? markOfReplica(tables.process.identity()) : savedMark;
+    savedMark = mark;
     running = false;
     link.close();
+  }
+
+  private SyncedReplica markOfReplica(Bytes note) {
+    InMemoryReplicatedState copy = new InMemoryReplicatedState();
+    cluster.log.subList(0, applied).forEach(entry -> entry.applyTo(copy));
+    return new SyncedReplica(copy.table(), note);
+  }
+
+  /** Restarts the daemon together with HAProxy. */
+  void reboot() {
+    stopDaemon(/* keepsBase= */ true);
+    unobserved = null;
+    processStart = processStart.plusSeconds(1);
+    startsEmpty = true;
+    startDaemon();
   }
 
   /** Connects to a new HAProxy process, which is neither read nor written yet. */
@@ -321,7 +345,9 @@ public final class ScriptedBalancer
   }
 
   @Override
-  public void markSynced(long index, Bytes note) {}
+  public void markSynced(long index, Bytes note) {
+    savedMark = markOfReplica(note);
+  }
 
   @Override
   public CompletableFuture<Optional<SyncedReplica>> previouslySynced() {

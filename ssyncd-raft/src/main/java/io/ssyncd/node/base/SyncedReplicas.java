@@ -10,6 +10,9 @@ import io.ssyncd.table.state.TableListener;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.EnumMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -30,13 +33,17 @@ import org.slf4j.LoggerFactory;
  * exceeds the applied index, and a starting log applies its stored entries up to there without a
  * quorum. This class takes a copy-on-write view when that replay passes the mark, so later entries
  * and the leader's snapshot cannot affect it. If the replay begins with a newer snapshot, that
- * snapshot serves only if its digest proves that the records are the same.
+ * snapshot serves only if its digest proves that the records are the same. This member's own
+ * snapshot therefore replaces the previous one only once the saved marks have reached it.
  */
 public final class SyncedReplicas implements TableListener {
   private static final Logger log = LoggerFactory.getLogger(SyncedReplicas.class);
 
   /** The records at the previous daemon's mark, with their stored times. */
   public record Recovered(TableView records, Bytes note) {}
+
+  /** A snapshot that waits for a mark. */
+  private record Hold(long index, CompletableFuture<Void> released) {}
 
   private final Path directory;
   private final SessionTable table;
@@ -51,6 +58,12 @@ public final class SyncedReplicas implements TableListener {
 
   /** The newest mark of each kind that waits for the writer. */
   private final Map<Kind, SyncedMark> unwritten = new ConcurrentHashMap<>();
+
+  /** The index of each saved mark that a restart could use. Guarded by this object. */
+  private final Map<Kind, Long> savedIndexes = new EnumMap<>(Kind.class);
+
+  /** Guarded by this object. */
+  private final Map<Kind, Hold> holds = new EnumMap<>(Kind.class);
 
   private final AtomicBoolean writeFailed = new AtomicBoolean();
   private final CompletableFuture<Void> replayed = new CompletableFuture<>();
@@ -91,6 +104,7 @@ public final class SyncedReplicas implements TableListener {
     if (!awaited.isEmpty()) {
       table.onApplied(this);
     }
+    table.setSnapshotGate(this::holdSnapshot);
   }
 
   /**
@@ -138,6 +152,7 @@ public final class SyncedReplicas implements TableListener {
             OptionalLong digest = table.digestAt(kind, table.appliedIndex());
             if (mark.digest().isPresent() ? mark.digest().equals(digest) : exact) {
               views.put(kind, table.freeze(kind));
+              savedIndexes.put(kind, mark.index());
             }
           }
         });
@@ -178,11 +193,41 @@ public final class SyncedReplicas implements TableListener {
     }
   }
 
+  /**
+   * A mark that has not reached the previous snapshot is useless already. An absent proxy therefore
+   * delays only one snapshot.
+   */
+  private synchronized CompletableFuture<?> holdSnapshot() {
+    savedIndexes.keySet().removeAll(holds.keySet());
+    holds.clear();
+    long index = table.appliedIndex();
+    List<CompletableFuture<?>> all = new ArrayList<>();
+    savedIndexes.forEach(
+        (kind, saved) -> {
+          if (saved < index) {
+            Hold hold = new Hold(index, new CompletableFuture<>());
+            holds.put(kind, hold);
+            all.add(hold.released());
+          }
+        });
+    return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+  }
+
+  private synchronized void onSaved(Kind kind, long index) {
+    savedIndexes.put(kind, index);
+    Hold hold = holds.get(kind);
+    if (hold != null && index >= hold.index()) {
+      holds.remove(kind);
+      hold.released().complete(null);
+    }
+  }
+
   private void write(Kind kind) {
     SyncedMark mark = unwritten.remove(kind);
     try {
       if (mark != null) {
         mark.write(fileOf(kind));
+        onSaved(kind, mark.index());
       }
     } catch (IOException e) {
       if (!writeFailed.getAndSet(true)) {

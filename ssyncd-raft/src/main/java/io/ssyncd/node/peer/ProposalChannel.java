@@ -90,7 +90,7 @@ public interface ProposalChannel {
    * a second. A failure to save only leaves the previous mark in place.
    *
    * <p>Pass the highest true index, and mark again when the applied index has risen, even if no
-   * record has changed. A snapshot after the index can otherwise leave the next daemon no view.
+   * record has changed. This member's next snapshot waits a few seconds for that mark.
    *
    * @param index at most the applied index of {@link #state}. It is lowered to the last entry that
    *     is known to be committed.
@@ -101,7 +101,7 @@ public interface ProposalChannel {
   /**
    * Returns this endpoint's records at the last mark of an earlier daemon. It needs no quorum. The
    * result is empty without a mark, after {@link #releaseSynced}, if the log is not the one that
-   * was marked, or if this member's own snapshot has newer records.
+   * was marked, or if the stored snapshot has newer records.
    */
   CompletableFuture<Optional<SyncedReplica>> previouslySynced();
 

@@ -7,6 +7,7 @@ import io.ssyncd.log.entry.Entry;
 import io.ssyncd.log.entry.EntryCodec;
 import io.ssyncd.log.entry.MalformedEntryException;
 import io.ssyncd.log.entry.RecordCodec;
+import io.ssyncd.log.internal.SnapshotGate;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
@@ -74,7 +75,7 @@ import org.slf4j.LoggerFactory;
  * <p>One thread calls the {@link StateMachine} methods, and any thread may call the others.
  * Applying an entry takes a write lock. Readers take the read lock and do not copy records.
  */
-public final class SessionTable implements TableView, StateMachine {
+public final class SessionTable implements TableView, StateMachine, SnapshotGate {
   /** Beyond this many clear and purge times, the oldest applies to its whole record kind. */
   public static final int MAX_CLEAR_OR_PURGE_TIMES = ClearOrPurgeTimes.MAX_TIMES;
 
@@ -106,6 +107,7 @@ public final class SessionTable implements TableView, StateMachine {
   private volatile TableState state;
 
   private final LongSupplier clusterTimeMs;
+  private volatile SnapshotGate snapshotGate = SnapshotGate.OPEN;
 
   /** Creates an empty state without additional state machines. */
   public SessionTable() {
@@ -235,6 +237,15 @@ public final class SessionTable implements TableView, StateMachine {
     synchronized (snapshotLock) {
       return new SnapshotWriter(state);
     }
+  }
+
+  public void setSnapshotGate(SnapshotGate gate) {
+    snapshotGate = gate;
+  }
+
+  @Override
+  public CompletableFuture<?> whenEarlierStatesAreObsolete() {
+    return snapshotGate.whenEarlierStatesAreObsolete();
   }
 
   /** Captures the whole state for a backup. Entries are not applied during the call. */

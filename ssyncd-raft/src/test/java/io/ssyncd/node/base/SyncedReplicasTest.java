@@ -185,6 +185,42 @@ class SyncedReplicasTest {
   }
 
   @Test
+  void snapshotWaitsUntilTheSavedMarkHasReachedIt() throws IOException {
+    assertThat(table.whenEarlierStatesAreObsolete()).isDone();
+    synced.mark(KIND, put(1, 1), NOTE);
+    assertThat(table.whenEarlierStatesAreObsolete()).isDone();
+    assertThat(restart()).isPresent();
+    long earlier = put(1, 2);
+    long captured = put(1, 3);
+    byte[] snapshot = snapshot();
+    CompletableFuture<?> gate = table.whenEarlierStatesAreObsolete();
+    put(1, 4);
+
+    assertThat(gate).isNotDone();
+    synced.mark(KIND, earlier, NOTE);
+    assertThat(gate).isNotDone();
+    synced.mark(KIND, captured, NOTE);
+
+    assertThat(gate).isDone();
+    assertThat(restartFrom(snapshot).orElseThrow().records().records(TABLE))
+        .containsExactly(record(1, 3));
+  }
+
+  @Test
+  void absentProxyDelaysOnlyOneSnapshotUntilItReturns() {
+    synced.mark(KIND, put(1, 1), NOTE);
+    put(1, 2);
+    assertThat(table.whenEarlierStatesAreObsolete()).isNotDone();
+    assertThat(table.whenEarlierStatesAreObsolete()).isDone();
+    assertThat(table.whenEarlierStatesAreObsolete()).isDone();
+
+    synced.mark(KIND, table.appliedIndex(), NOTE);
+    put(1, 3);
+
+    assertThat(table.whenEarlierStatesAreObsolete()).isNotDone();
+  }
+
+  @Test
   void leadersSnapshotDuringTheStartLeavesTheViewAlone() throws IOException {
     long index = put(1, 1);
     synced.mark(KIND, index, NOTE);

@@ -15,6 +15,7 @@ import io.ssyncd.log.atomix.codec.CommitCodec;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.roster.MemberListChange;
 import io.ssyncd.log.atomix.roster.Membership;
+import io.ssyncd.log.internal.SnapshotGate;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -145,6 +146,10 @@ public final class StateMachineAdapter {
     byte[] memberList = membership.memberList().encode();
     StateMachine.Snapshot state = machine.takeSnapshot();
     return to -> writeSnapshot(to, index, memberList, state);
+  }
+
+  public SnapshotGate snapshotGate() {
+    return machine instanceof SnapshotGate gate ? gate : SnapshotGate.OPEN;
   }
 
   /** Writes a {@link SnapshotFrame} with an encoded member list and a state machine's state. */

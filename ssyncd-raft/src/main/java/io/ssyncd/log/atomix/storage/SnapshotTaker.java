@@ -54,6 +54,9 @@ public final class SnapshotTaker {
   /** How long a requested compaction, such as that after a purge, waits for slow followers. */
   private static final long MAX_REQUEST_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+  /** How long a written snapshot waits for the state machine's {@code SnapshotGate}. */
+  private static final long MAX_GATE_DELAY_SECONDS = 10;
+
   private static final long SCRUB_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(15);
 
   /** Paces the attempts under a quota, which the reported free space does not show. */
@@ -89,7 +92,7 @@ public final class SnapshotTaker {
   private final List<CompletableFuture<Void>> nextWaiters = new ArrayList<>();
   private final List<Erasure> erasures = new ArrayList<>();
   private final Set<CompletableFuture<Void>> pendingRequests = ConcurrentHashMap.newKeySet();
-  private volatile boolean stopped;
+  private final CompletableFuture<Void> stopped = new CompletableFuture<>();
 
   /** Whether a step runs on another thread. */
   private boolean busy;
@@ -176,7 +179,7 @@ public final class SnapshotTaker {
     pendingRequests.add(done);
     var unused = done.whenComplete((ok, error) -> pendingRequests.remove(done));
     executeUnlessStopped(() -> register.accept(done), context.getThreadContext());
-    if (stopped) {
+    if (stopped.isDone()) {
       stop();
     }
     return done;
@@ -206,7 +209,7 @@ public final class SnapshotTaker {
 
   /** Fails all pending snapshot requests, and waits for the writer thread to stop. */
   public void stop() {
-    stopped = true;
+    stopped.complete(null);
     LogUnavailableException why = new LogUnavailableException("the Raft log is closed");
     pendingRequests.forEach(done -> done.completeExceptionally(why));
     writer.shutdown();
@@ -307,14 +310,16 @@ public final class SnapshotTaker {
     byte[] atomixPart =
         service == null ? new byte[0] : AtomixServiceSnapshot.capture(context, service, index);
     StateMachine.Snapshot state = service == null ? to -> {} : replica.captureState();
+    CompletableFuture<?> gate = replica.snapshotGate().whenEarlierStatesAreObsolete();
     return () ->
         runStep(
             writer,
             "cannot write the snapshot at index " + index,
-            () -> write(index, atomixPart, state));
+            () -> write(index, atomixPart, state, gate));
   }
 
-  private Runnable write(long index, byte[] atomixPart, StateMachine.Snapshot state)
+  private Runnable write(
+      long index, byte[] atomixPart, StateMachine.Snapshot state, CompletableFuture<?> gate)
       throws IOException {
     CrashSafeSnapshotStore.Draft created;
     try {
@@ -330,6 +335,9 @@ public final class SnapshotTaker {
       } catch (IOException e) {
         return postponeIfOutOfSpace(e, draft.bodyBytes());
       }
+      if (!awaitGate(gate)) {
+        return () -> {};
+      }
       // A member whose log ends before its snapshot cannot stand for election. Without this sync, a
       // power failure could leave all members so with Durability.OS.
       SegmentFileSyncer.syncAll(space.directory());
@@ -341,6 +349,15 @@ public final class SnapshotTaker {
     SnapshotFiles.deleteQuarantinedSnapshots(space.directory());
     log.info("Saved a snapshot of {} bytes at index {}.", store.bytes(), index);
     return () -> onSnapshotSaved(index);
+  }
+
+  /** Returns false if the log has stopped while the gate was closed. */
+  private boolean awaitGate(CompletableFuture<?> gate) {
+    Object unused =
+        CompletableFuture.anyOf(gate, stopped)
+            .completeOnTimeout(false, MAX_GATE_DELAY_SECONDS, TimeUnit.SECONDS)
+            .join();
+    return gate.isDone() || !stopped.isDone();
   }
 
   /** Giving up a draft is safe, because nothing refers to it yet. */
