@@ -5,6 +5,7 @@ import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.peers.TableLayout;
 import io.ssyncd.haproxy.reconcile.Base;
+import io.ssyncd.haproxy.reconcile.ClearedEntries;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.haproxy.table.TableMirror;
 import io.ssyncd.node.peer.ProposalChannel;
@@ -57,6 +58,8 @@ final class Ancestry {
   /** Null until the admin socket has been asked about the transfer. */
   private @Nullable Boolean kept;
 
+  private @Nullable MarkNote storedNote;
+
   Ancestry(LocalTables tables, @Nullable LocalTables predecessor) {
     this.tables = tables;
     this.member = tables.member;
@@ -104,6 +107,13 @@ final class Ancestry {
     return future == null ? null : future.getNow(Optional.empty()).orElse(null);
   }
 
+  private MarkNote noteOf(SyncedReplica base) {
+    if (storedNote == null) {
+      storedNote = MarkNote.decode(base.note());
+    }
+    return storedNote;
+  }
+
   /** Returns whether the bases are the previous daemon's, so that no change has a time. */
   boolean isUndated() {
     return storedBase() != null;
@@ -114,7 +124,7 @@ final class Ancestry {
     SyncedReplica base = storedBase();
     Bytes identity =
         base != null
-            ? SyncMark.processOf(base)
+            ? noteOf(base).process()
             : previous == null ? Bytes.EMPTY : previous.process.identity();
     return !(followsSameProcess && tables.process.reconnected)
         && (identity.length() == 0 || !identity.equals(tables.process.identity()));
@@ -154,7 +164,7 @@ final class Ancestry {
 
   private boolean mayHaveExpiredEarly() {
     SyncedReplica base = storedBase();
-    return base != null && SyncMark.hasWrongLifetimes(base, member);
+    return base != null && noteOf(base).hasWrongGuess(member, base.records());
   }
 
   private @Nullable LocalEntry versionOf(OpaqueKey key, TableLayout layout) {
@@ -212,6 +222,7 @@ final class Ancestry {
 
   /** Adds the bases that HAProxy lacks to the mirrors, so that the next read finds them missing. */
   Expectation expectMissingEntries() {
+    recallRestoredSessions();
     if (!Boolean.TRUE.equals(kept) || mayHaveExpiredEarly()) {
       return Expectation.NONE;
     }
@@ -242,6 +253,39 @@ final class Ancestry {
     return tables.size() == before
         ? Expectation.NONE
         : certain ? Expectation.LOSSES_WHILE_LEADING : Expectation.LOSSES;
+  }
+
+  /**
+   * Takes over the losses that the previous daemon has hidden by restoring the sessions. Without
+   * them, this balancer would oppose a {@code clear table} that it has run too.
+   */
+  void recallRestoredSessions() {
+    SyncedReplica base = storedBase();
+    if (base == null || noteOf(base).restored().length() == 0) {
+      return;
+    }
+    MarkNote note = noteOf(base);
+    for (TableMirror mirror : tables.mirrors.all()) {
+      for (SessionRecord record : base.records().records(mirror.definition.scope())) {
+        OpaqueKey key = (OpaqueKey) record.key();
+        LocalEntry local = note.mayHaveRestored(key) ? mirror.get(key) : null;
+        LocalEntry old = local == null ? null : versionOf(key, mirror.definition.layout());
+        if (local != null
+            && old != null
+            && old.entry().isSession()
+            && local.entry().hasSameDecisionsAs(old.entry().convertTo(local.entry().layout(), null))
+            && local.entry().usedMs() <= old.entry().usedMs() + LocalEntry.TIME_TOLERANCE_MS
+            && member.cleared.size() < member.config.maxMirroredEntries()) {
+          member.cleared.add(
+              old.entry().convertTo(local.entry().layout(), null),
+              /* absent= */ false,
+              ClearedEntries.Support.OPPOSED,
+              /* checkedMs= */ 0,
+              /* intervalMs= */ 0,
+              member.config.nowMs());
+        }
+      }
+    }
   }
 
   /**
@@ -299,6 +343,10 @@ final class Ancestry {
     stored = false;
     channel.releaseSynced();
     SyncMark.saveIfWithoutQuorum(tables);
+    if (member.cleared.size() > 0) {
+      // The write may have restored them, so that only the mark shows their loss.
+      member.link.requestMark();
+    }
   }
 
   /** Returns whether every entry is its own base, or is known to be new. */

@@ -1,28 +1,18 @@
 package io.ssyncd.haproxy.link;
 
-import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.node.peer.PeerEndpoints;
-import io.ssyncd.node.peer.SyncedReplica;
 import io.ssyncd.session.Bytes;
-import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
-import java.nio.ByteBuffer;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 
 /**
  * Saves the log index up to which HAProxy has all records, so that the next daemon has a base for
  * each entry; see {@link Ancestry}. Guarded by the connection's lock.
- *
- * <p>The mark's note is the identity of HAProxy's process. A daemon that has had no quorum may have
- * guessed the cluster time, and so the entries' lifetimes. Its note starts with {@code 0 u8 |
- * cluster time at the host's boot i64}, so that the next daemon notices a correction.
  */
 final class SyncMark {
   /** Spaces the marks that follow bans, and the attempts while a write is outstanding. */
   private static final long MIN_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
-
-  private static final int GUESS_BYTES = 1 + Long.BYTES;
 
   private final LocalTables tables;
 
@@ -37,6 +27,7 @@ final class SyncMark {
   private long candidate = -1;
   private long barrier;
   private long saved = -1;
+  private Bytes note = Bytes.EMPTY;
 
   SyncMark(LocalTables tables) {
     this.tables = tables;
@@ -56,7 +47,7 @@ final class SyncMark {
     if (requested && nowNanos - notBeforeNanos >= 0) {
       notBeforeNanos = nowNanos + MIN_INTERVAL_NANOS;
       requested = false;
-      long index = findIndex();
+      long index = prepare();
       if (index < 0) {
         requested = true;
       } else {
@@ -71,7 +62,7 @@ final class SyncMark {
   void onTick() {
     requested = false;
     TableView state = tables.member.replica();
-    candidate = findIndex();
+    candidate = prepare();
     appliedAtLastTick =
         state == null || !tables.member.proposer.isCaughtUp() ? 0 : state.appliedIndex();
   }
@@ -88,7 +79,7 @@ final class SyncMark {
 
   /** Call when the daemon stops, unless a write is running. */
   void saveNow() {
-    long index = findIndex();
+    long index = prepare();
     if (index > saved && tables.out.encoder.pending().position() == 0) {
       save(index);
     }
@@ -96,8 +87,7 @@ final class SyncMark {
 
   private void save(long index) {
     saved = index;
-    Objects.requireNonNull(tables.member.proposer.channel())
-        .markSynced(index, tables.process.identity());
+    Objects.requireNonNull(tables.member.proposer.channel()).markSynced(index, note);
   }
 
   /**
@@ -115,38 +105,19 @@ final class SyncMark {
         || !tables.ancestry.isSettled()) {
       return;
     }
-    Bytes process = tables.process.identity();
-    ByteBuffer note = ByteBuffer.allocate(GUESS_BYTES + process.length());
-    process.writeTo(note.put((byte) 0).putLong(bootTimeMs(member, state)));
     Objects.requireNonNull(member.proposer.channel())
-        .markSynced(state.appliedIndex(), Bytes.of(note.array()));
+        .markSynced(state.appliedIndex(), MarkNote.of(tables).encode());
   }
 
-  private static long bootTimeMs(MemberState member, TableView state) {
-    return member.config.nowMs()
-        + state.storedTimeAheadMs(Kind.HAPROXY)
-        - TimeUnit.NANOSECONDS.toMillis(member.runtime.nanoTime());
-  }
-
-  private static boolean hasGuess(Bytes note) {
-    return note.length() >= GUESS_BYTES && note.at(0) == 0;
-  }
-
-  /** Returns the {@link ProcessFacts#identity} of the marked process. */
-  static Bytes processOf(SyncedReplica base) {
-    Bytes note = base.note();
-    return hasGuess(note)
-        ? Bytes.of(note.toArray(), GUESS_BYTES, note.length() - GUESS_BYTES)
-        : note;
-  }
-
-  /** Returns whether HAProxy received the records with lifetimes that have proved wrong. */
-  static boolean hasWrongLifetimes(SyncedReplica base, MemberState member) {
-    return hasGuess(base.note())
-        && Math.abs(
-                ByteBuffer.wrap(base.note().toArray()).getLong(1)
-                    - bootTimeMs(member, base.records()))
-            > LocalEntry.TIME_TOLERANCE_MS;
+  /** Updates the note, and returns the index to mark or -1. A new note needs a new mark. */
+  private long prepare() {
+    long index = findIndex();
+    Bytes current = index < 0 ? note : MarkNote.of(tables).encode();
+    if (!current.equals(note)) {
+      note = current;
+      saved = -1;
+    }
+    return index;
   }
 
   /** Returns -1 if HAProxy may lack any record. */

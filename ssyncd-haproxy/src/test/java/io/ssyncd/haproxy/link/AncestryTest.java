@@ -4,6 +4,7 @@ import static io.ssyncd.haproxy.peers.TestEntries.KEY;
 
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.TestEntries;
+import io.ssyncd.haproxy.reconcile.ClearedEntries;
 import io.ssyncd.haproxy.reconcile.Mode;
 import io.ssyncd.haproxy.table.LocalEntry;
 import java.util.ArrayList;
@@ -95,6 +96,38 @@ class AncestryTest {
     cluster.run("expect none on b; stop b; wait 2000; set server=web1 on b; heal");
     rebooted.clockErrorMs = 0;
     cluster.run("start b; wait 2000; expect server=web1 gpt0=1 on all");
+  }
+
+  @Test
+  void aRestoredSessionDoesNotOutlastAClearOnAllBalancersAfterADaemonsRestart() {
+    cluster.run("commit server=web1; wait 2000; lose on b as CLEARED; expect server=web1 on b");
+    cluster.run("stop b; start b; stop b; start b; lose on c as CLEARED; lose on a as CLEARED");
+    expectAfterAPoll("none on all");
+  }
+
+  @Test
+  void aRestoredSessionThatWasUsedDuringTheOutageStays() {
+    cluster.run("commit server=web1; wait 2000; lose on b as CLEARED");
+    cluster.run("stop b; use on b; start b; lose on c as CLEARED; lose on a as CLEARED");
+    expectAfterAPoll("server=web1 on all");
+  }
+
+  @Test
+  void aRestartedStandbyConfirmsNoLossThatItNeverHad() {
+    cluster.run("commit server=web1; wait 2000");
+    cluster
+        .balancer("b")
+        .daemon()
+        .cleared
+        .add(
+            cluster.entry(TestEntries.key("other"), "server=web1"),
+            /* absent= */ false,
+            ClearedEntries.Support.UNCONFIRMED,
+            0,
+            0,
+            cluster.nowMs());
+    cluster.run("stop b; start b; lose on c as CLEARED; lose on a as CLEARED");
+    expectAfterAPoll("server=web1 on all");
   }
 
   @Test

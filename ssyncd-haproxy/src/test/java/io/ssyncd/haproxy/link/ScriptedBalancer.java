@@ -119,12 +119,13 @@ public final class ScriptedBalancer
       read(unobserved);
     }
     tables.ancestry.decide(/* transferComplete= */ true);
+    tables.ancestry.recallRestoredSessions();
     writeAll();
   }
 
   void stopDaemon(boolean keepsBase) {
     unobserved = entry();
-    mark = !keepsBase ? null : caughtUp ? markOfReplica(tables.process.identity()) : savedMark;
+    mark = !keepsBase ? null : caughtUp ? markOfReplica(MarkNote.of(tables).encode()) : savedMark;
     savedMark = mark;
     running = false;
     link.close();

@@ -373,13 +373,6 @@ final class StickTableWorkload {
         if (involved && !done && (wiped || neverMarked)) {
           limit = Exemption.BASE_LOST;
         }
-        if (!activeActive
-            && action == Action.CLEAR_ALL
-            && !done
-            && settled.tag() == 0
-            && daemonDownMs[each.index] >= beganMs) {
-          limit = Exemption.SESSION_RESTORED_ON_STANDBY;
-        }
       }
       if (action == Action.CLEAR_ALL
           && !done

@@ -34,12 +34,6 @@ public enum Exemption {
   /** limitations.md: a daemon that starts without a base cannot tell what HAProxy has changed. */
   BASE_LOST,
 
-  /**
-   * haproxy.md, "Lift a ban": a standby restores a cleared session at once, and a restart forgets
-   * why.
-   */
-  SESSION_RESTORED_ON_STANDBY,
-
   /** guarantees.md: without a quorum, a host restores only its own replica, which can be old. */
   REPLICA_OUTDATED,
 
