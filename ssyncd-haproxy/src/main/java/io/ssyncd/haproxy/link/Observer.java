@@ -309,9 +309,22 @@ final class Observer {
     return new Observation.Changed(entry, base, versionOf(entry), live);
   }
 
+  /**
+   * While the cluster time is a guess, the replica dates from before the host's boot. A change in
+   * HAProxy is then later than its record, even if the clock is behind.
+   */
   private long versionOf(StickEntry entry) {
-    return member.proposer.clusterTimeOf(
-        entry.usedMs() == StickEntry.UNKNOWN_TIME ? member.config.nowMs() : entry.usedMs());
+    long version =
+        member.proposer.clusterTimeOf(
+            entry.usedMs() == StickEntry.UNKNOWN_TIME ? member.config.nowMs() : entry.usedMs());
+    StickEntry record =
+        member.proposer.state().hasGuessedTimes()
+            ? member.proposer.recordOf(entry.key(), entry.layout())
+            : null;
+    for (int i = 0; record != null && i < record.values.length; i++) {
+      version = Math.max(version, record.versionAt(i) + 1);
+    }
+    return version;
   }
 
   private Observation.@Nullable Changed describeUnreported(StickEntry entry, boolean live) {

@@ -88,6 +88,15 @@ class AncestryTest {
   }
 
   @Test
+  void aBanAfterABootOverridesAnEarlierUnbanAlthoughTheClockIsBehind() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000; lift on a; wait 2000; isolate b");
+    ScriptedBalancer rebooted = cluster.balancer("b");
+    rebooted.clockErrorMs = -10_000;
+    rebooted.reboot(cluster.entry(KEY, "gpt0=1").withUsedMs(cluster.nowMs() - 10_000));
+    cluster.run("expect gpt0=1 on b; heal; wait 5000; expect server=web1 gpt0=1 on all");
+  }
+
+  @Test
   void aBanThatAWrongGuessOfTheTimeLetExpireIsNotLifted() {
     cluster.run("commit server=web1 gpt0=1; wait 2000; isolate b");
     ScriptedBalancer rebooted = cluster.balancer("b");

@@ -23,6 +23,7 @@ import io.ssyncd.session.SessionRecord;
 import io.ssyncd.source.nft.MapGlobs;
 import io.ssyncd.table.TableView;
 import io.ssyncd.testkit.InMemoryReplicatedState;
+import java.lang.reflect.Proxy;
 import java.net.UnixDomainSocketAddress;
 import java.time.Duration;
 import java.time.Instant;
@@ -139,8 +140,13 @@ public final class ScriptedBalancer
 
   /** Restarts the daemon together with HAProxy. */
   void reboot() {
+    reboot(null);
+  }
+
+  /** Like {@link #reboot()}, but HAProxy creates an entry before the daemon connects. */
+  void reboot(StickEntry created) {
     stopDaemon(/* keepsBase= */ true);
-    unobserved = null;
+    unobserved = created;
     processStart = processStart.plusSeconds(1);
     startsEmpty = true;
     startDaemon();
@@ -271,7 +277,16 @@ public final class ScriptedBalancer
 
   @Override
   public TableView state() {
-    return replica.table();
+    return clockErrorMs == 0 || caughtUp
+        ? replica.table()
+        : (TableView)
+            Proxy.newProxyInstance(
+                TableView.class.getClassLoader(),
+                new Class<?>[] {TableView.class},
+                (proxy, method, arguments) ->
+                    method.getName().equals("hasGuessedTimes")
+                        ? true
+                        : method.invoke(replica.table(), arguments));
   }
 
   @Override
