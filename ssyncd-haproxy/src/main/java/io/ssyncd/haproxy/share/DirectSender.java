@@ -37,6 +37,11 @@ public final class DirectSender {
   private static final long PERIOD_MS = 100;
 
   /**
+   * A flood arrives in bursts, so it counts as over only after this many periods below the limit.
+   */
+  private static final int QUIET_PERIODS = 5;
+
+  /**
    * Further uses in one half second are not shared. Their own balancer still renews the records.
    */
   private static final int MAX_USES = 65_536;
@@ -50,7 +55,9 @@ public final class DirectSender {
   private static final class Lane {
     long period;
     int count;
-    boolean flooded;
+
+    /** The first period after the flood of new entries. */
+    long floodEnd;
   }
 
   /** The numbered messages to one member since it last needed all pending changes. */
@@ -117,13 +124,13 @@ public final class DirectSender {
         (decision ? decisions : others)
             .computeIfAbsent(change.entry().key().scopeName(), table -> new Lane());
     if (lane.period != now) {
-      // A flood of new entries continues, so it need not use up the allowance first.
-      lane.flooded = !decision && lane.period == now - 1 && lane.count > MAX_CHANGES_PER_PERIOD;
       lane.period = now;
       lane.count = 0;
     }
-    if (((++lane.count > MAX_CHANGES_PER_PERIOD || lane.flooded) && !stuck)
-        || receivers().isEmpty()) {
+    if (++lane.count > MAX_CHANGES_PER_PERIOD) {
+      lane.floodEnd = now + 1 + (decision ? 0 : QUIET_PERIODS);
+    }
+    if ((now < lane.floodEnd && !stuck) || receivers().isEmpty()) {
       skipped = true;
       return false;
     }
