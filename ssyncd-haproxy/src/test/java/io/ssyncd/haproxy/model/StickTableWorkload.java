@@ -188,6 +188,7 @@ final class StickTableWorkload {
     /** The balancers that had lost the entry in a restart when they used it. */
     final Set<Balancer> unrestored = new HashSet<>();
 
+    @Nullable Balancer clearedAlone;
     long settledMs;
     final Set<String> givenServers = new HashSet<>();
 
@@ -247,7 +248,10 @@ final class StickTableWorkload {
         balancers.forEach(each -> within(1500, () -> run(each, "clear table shop key " + cookie)));
       } else {
         Balancer target = pick(balancers);
-        if (activeActive || (leader >= 0 && target.index != leader)) {
+        // Commands on several balancers within one window would add up to a CLEAR_ALL.
+        boolean addsUp = clearedAlone != null && !clearedAlone.equals(target);
+        if (activeActive || (leader >= 0 && target.index != leader && !addsUp)) {
+          clearedAlone = target;
           begin(Action.CLEAR_ONE, target);
           run(target, "clear table shop key " + cookie);
         }

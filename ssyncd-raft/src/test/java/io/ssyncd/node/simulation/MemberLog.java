@@ -13,6 +13,7 @@ import io.ssyncd.log.StateMachine;
 import io.ssyncd.log.internal.ClockOffset;
 import io.ssyncd.log.internal.LogCursor;
 import io.ssyncd.log.internal.LogMember;
+import io.ssyncd.log.internal.SnapshotGate;
 import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.runtime.NodeLoop;
 import io.ssyncd.node.runtime.SimulatedRuntime;
@@ -92,6 +93,7 @@ final class MemberLog implements ReplicatedLog {
   private long appliedIndex;
   private long recoveredIndex;
   private long scheduledIndex;
+  private CompletableFuture<Void> lastSnapshot = CompletableFuture.completedFuture(null);
 
   MemberLog(Site site, Host host, SimulatedRuntime process) {
     this.site = site;
@@ -190,22 +192,36 @@ final class MemberLog implements ReplicatedLog {
     }
   }
 
+  /** Takes one snapshot at a time, as the real log does. */
   @Override
   public CompletableFuture<Void> snapshot() {
-    return CompletableFuture.runAsync(
-        () -> {
-          if (appliedIndex > host.disk.snapshotIndex) {
-            ByteArrayOutputStream bytes = new ByteArrayOutputStream();
-            try {
-              machine.takeSnapshot().writeTo(bytes);
-            } catch (IOException e) {
-              throw new UncheckedIOException(e);
-            }
-            host.disk.snapshot = bytes.toByteArray();
-            host.disk.snapshotIndex = appliedIndex;
-          }
-        },
-        thread);
+    lastSnapshot = lastSnapshot.thenComposeAsync(previous -> takeSnapshot(), thread);
+    return lastSnapshot.copy();
+  }
+
+  private CompletableFuture<Void> takeSnapshot() {
+    long index = appliedIndex;
+    if (index <= host.disk.snapshotIndex) {
+      return CompletableFuture.completedFuture(null);
+    }
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    try {
+      machine.takeSnapshot().writeTo(bytes);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    SnapshotGate gate = machine instanceof SnapshotGate own ? own : SnapshotGate.OPEN;
+    return process
+        .orTimeout(gate.whenEarlierStatesAreObsolete(), SnapshotGate.MAX_DELAY)
+        .handleAsync(
+            (opened, timeout) -> {
+              if (index > host.disk.snapshotIndex) {
+                host.disk.snapshot = bytes.toByteArray();
+                host.disk.snapshotIndex = index;
+              }
+              return null;
+            },
+            thread);
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.ssyncd.log.atomix.statemachine.StateMachineAdapter;
 import io.ssyncd.log.atomix.statemachine.StateMachineServiceType;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.file.AtomicFile;
+import io.ssyncd.log.internal.SnapshotGate;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -53,9 +54,6 @@ public final class SnapshotTaker {
 
   /** How long a requested compaction, such as that after a purge, waits for slow followers. */
   private static final long MAX_REQUEST_DELAY_NANOS = TimeUnit.SECONDS.toNanos(10);
-
-  /** How long a written snapshot waits for the state machine's {@code SnapshotGate}. */
-  private static final long MAX_GATE_DELAY_SECONDS = 10;
 
   private static final long SCRUB_INTERVAL_NANOS = TimeUnit.MINUTES.toNanos(15);
 
@@ -355,7 +353,7 @@ public final class SnapshotTaker {
   private boolean awaitGate(CompletableFuture<?> gate) {
     Object unused =
         CompletableFuture.anyOf(gate, stopped)
-            .completeOnTimeout(false, MAX_GATE_DELAY_SECONDS, TimeUnit.SECONDS)
+            .completeOnTimeout(false, SnapshotGate.MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS)
             .join();
     return gate.isDone() || !stopped.isDone();
   }
