@@ -268,7 +268,7 @@ final class Ancestry {
     for (TableMirror mirror : tables.mirrors.all()) {
       for (SessionRecord record : base.records().records(mirror.definition.scope())) {
         OpaqueKey key = (OpaqueKey) record.key();
-        LocalEntry local = note.mayHaveRestored(key) ? mirror.get(key) : null;
+        LocalEntry local = note.hasRestored(key) ? mirror.get(key) : null;
         LocalEntry old = local == null ? null : versionOf(key, mirror.definition.layout());
         if (local != null
             && old != null

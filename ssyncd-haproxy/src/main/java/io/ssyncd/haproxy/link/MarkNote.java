@@ -7,10 +7,12 @@ import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.table.TableView;
 import java.nio.ByteBuffer;
-import java.util.BitSet;
 import java.util.Iterator;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.zip.CRC32;
 import java.util.zip.CRC32C;
+import java.util.zip.Checksum;
 
 /**
  * What a {@link SyncMark} tells the next daemon besides its index: {@code guessedBootMs i64 |
@@ -19,15 +21,16 @@ import java.util.zip.CRC32C;
  * @param guessedBootMs the cluster time of the host's boot according to a daemon that has had no
  *     quorum, and otherwise 0. HAProxy has received the entries' lifetimes according to that guess.
  * @param process see {@link ProcessFacts#identity}
- * @param restored a Bloom filter of the keys that a standby has restored after {@code clear table},
- *     and whose losses still count. It reveals no key, and fits into the mark however many there
- *     are. A false match deletes only an idle session that all other balancers have cleared.
+ * @param restored a 64-bit hash for each of the first keys that a standby has restored after {@code
+ *     clear table}, and whose losses still count. The next daemon keeps the other sessions, which
+ *     is safer than a guess.
  */
 record MarkNote(long guessedBootMs, Bytes process, Bytes restored) {
-  private static final int FILTER_BITS = 1536;
+  /** More hashes would not fit into the mark. */
+  private static final int MAX_RESTORED = 24;
 
-  /** This many keys set all bits of the filter. */
-  private static final int MAX_KEYS = 8192;
+  /** Bounds the search for restored keys, which runs for each mark. */
+  private static final int MAX_SEARCHED = 8192;
 
   /** Call only if the member has its replica. */
   static MarkNote of(LocalTables tables) {
@@ -35,7 +38,7 @@ record MarkNote(long guessedBootMs, Bytes process, Bytes restored) {
     return new MarkNote(
         member.proposer.isCaughtUp() ? 0 : bootMs(member, member.proposer.state()),
         tables.process.identity(),
-        member.mode.letsLeaderConfirmLosses() ? filterOf(member.cleared) : Bytes.EMPTY);
+        member.mode.letsLeaderConfirmLosses() ? hashRestoredKeys(member.cleared) : Bytes.EMPTY);
   }
 
   /** A note in another format identifies no process. */
@@ -67,39 +70,39 @@ record MarkNote(long guessedBootMs, Bytes process, Bytes restored) {
         && Math.abs(guessedBootMs - bootMs(member, state)) > LocalEntry.TIME_TOLERANCE_MS;
   }
 
-  private static Bytes filterOf(ClearedEntries cleared) {
-    BitSet bits = new BitSet();
-    int left = MAX_KEYS;
+  private static Bytes hashRestoredKeys(ClearedEntries cleared) {
+    ByteBuffer hashes = ByteBuffer.allocate(MAX_RESTORED * Long.BYTES);
+    int left = MAX_SEARCHED;
     for (Iterator<OpaqueKey> keys : cleared.keysByTable()) {
-      for (; left > 0 && keys.hasNext(); left--) {
+      for (; left > 0 && hashes.hasRemaining() && keys.hasNext(); left--) {
         OpaqueKey key = keys.next();
         ClearedEntries.Loss loss = cleared.get(key);
         if (loss != null && !loss.absent()) {
-          for (int bit : bitsOf(key)) {
-            bits.set(bit);
-          }
+          hashes.putLong(hashOf(key));
         }
       }
     }
-    return Bytes.of(bits.toByteArray());
+    return Bytes.of(hashes.array(), 0, hashes.position());
   }
 
-  boolean mayHaveRestored(OpaqueKey key) {
-    for (int bit : bitsOf(key)) {
-      if (bit / Byte.SIZE >= restored.length()
-          || (restored.at(bit / Byte.SIZE) & (1 << (bit % Byte.SIZE))) == 0) {
-        return false;
+  boolean hasRestored(OpaqueKey key) {
+    long hash = hashOf(key);
+    for (ByteBuffer all = ByteBuffer.wrap(restored.toArray()); all.remaining() >= Long.BYTES; ) {
+      if (all.getLong() == hash) {
+        return true;
       }
     }
-    return true;
+    return false;
   }
 
   /** The hash must be the same in every process. */
-  private static int[] bitsOf(OpaqueKey key) {
-    CRC32C crc = new CRC32C();
-    crc.update(Bytes.utf8(key.scopeName()).toArray());
-    crc.update(key.key().toArray());
-    long hash = crc.getValue();
-    return new int[] {(int) (hash % FILTER_BITS), (int) (hash / FILTER_BITS % FILTER_BITS)};
+  private static long hashOf(OpaqueKey key) {
+    long hash = 0;
+    for (Checksum half : List.of(new CRC32(), new CRC32C())) {
+      half.update(Bytes.utf8(key.scopeName()).toArray());
+      half.update(key.key().toArray());
+      hash = (hash << Integer.SIZE) | half.getValue();
+    }
+    return hash;
   }
 }

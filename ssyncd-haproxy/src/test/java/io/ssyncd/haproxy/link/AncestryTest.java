@@ -124,17 +124,19 @@ class AncestryTest {
   @Test
   void aRestartedStandbyConfirmsNoLossThatItNeverHad() {
     cluster.run("commit server=web1; wait 2000");
-    cluster
-        .balancer("b")
-        .daemon()
-        .cleared
-        .add(
-            cluster.entry(TestEntries.key("other"), "server=web1"),
-            /* absent= */ false,
-            ClearedEntries.Support.UNCONFIRMED,
-            0,
-            0,
-            cluster.nowMs());
+    for (int i = 0; i < 5000; i++) {
+      cluster
+          .balancer("b")
+          .daemon()
+          .cleared
+          .add(
+              cluster.entry(TestEntries.key("other" + i), "server=web1"),
+              /* absent= */ false,
+              ClearedEntries.Support.UNCONFIRMED,
+              0,
+              0,
+              cluster.nowMs());
+    }
     cluster.run("stop b; start b; lose on c as CLEARED; lose on a as CLEARED");
     expectAfterAPoll("server=web1 on all");
   }
