@@ -66,7 +66,7 @@ public enum HaproxyWarning implements WarningType {
       "Add a stats socket with level admin, or correct haproxy.admin-socket.",
       "ssyncd finds no admin socket, or the socket has failed for two seconds. Entries are still"
           + " replicated. Servers are not compared, so a standby is not ready if another balancer's"
-          + " socket works. The hold lasts until its time limit, and deleted entries are only"
+          + " socket works. ssyncd cannot end the hold, and deleted entries are only"
           + " set to zero.",
       "Add `stats socket /run/haproxy/admin.sock mode 660 level admin` to the `global` section, and"
           + " reload HAProxy. The daemon must be allowed to open it. See [the admin"

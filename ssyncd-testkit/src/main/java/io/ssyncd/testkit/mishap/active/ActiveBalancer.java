@@ -220,7 +220,9 @@ final class ActiveBalancer implements AutoCloseable {
 
   /** Returns whether the hold has timed out since HAProxy was last started. */
   boolean hasHoldTimedOut() throws IOException {
-    return haproxyLog().contains("ssyncd has not filled the stick tables");
+    String log = haproxyLog();
+    return log.contains("ssyncd has not filled the stick tables")
+        || log.contains("ssyncd has not connected since the reload");
   }
 
   /** Returns the servers that HAProxy has marked down since the last call. */
