@@ -66,6 +66,7 @@ final class Eraser implements Runnable {
   private void eraseBatch() throws IOException, InterruptedException {
     Map<OpaqueKey, Erasures.Erasure> batch = erasures.start();
     List<OpaqueKey> keys = batch.keySet().stream().filter(this::fitsItsTable).toList();
+    awaitEarlierWrites(keys);
     List<TableCommands.Removal> results = clear(keys);
     Set<OpaqueKey> blanked = new LinkedHashSet<>();
     Set<OpaqueKey> gone = new HashSet<>(batch.keySet());
@@ -106,6 +107,20 @@ final class Eraser implements Runnable {
     } finally {
       connection.lock.unlock();
       connection.wakeUp();
+    }
+  }
+
+  /** The admin socket could overtake a write, which would then create the entry again. */
+  private void awaitEarlierWrites(List<OpaqueKey> keys) throws IOException, InterruptedException {
+    connection.lock.lock();
+    try {
+      if (!tables.isWritten() || keys.stream().anyMatch(tables.out.recentWrites::mayHaveCrossed)) {
+        connection.await(tables.out.encoder::hasSpace);
+        long barrier = tables.out.sendBarrier();
+        connection.await(() -> tables.out.hasPassed(barrier));
+      }
+    } finally {
+      connection.lock.unlock();
     }
   }
 
