@@ -228,9 +228,12 @@ public final class Reconciler {
       return true;
     }
     StickEntry base = change.base().entry();
+    // A request that an empty HAProxy has routed can end after the entry's arrival, which looks
+    // like a move. In active-active mode, RecentAssignments has already undone that.
     if (base != null
         && base.server().equals(held.server())
-        && change.base().lineage() != Base.Lineage.MAYBE_RECREATED) {
+        && change.base().lineage() != Base.Lineage.MAYBE_RECREATED
+        && !(mode.prefersLaterUse() && facts.isProvisional(local, held))) {
       return true;
     }
     boolean chosen = base == null || !base.server().equals(local.server());

@@ -113,6 +113,27 @@ class HaproxySimulationTest {
     assertThat(result.failure()).isNull();
   }
 
+  /**
+   * In these histories, a response that a restarted HAProxy has routed crosses the entry's restore.
+   */
+  @ParameterizedTest
+  @Tag("haproxy")
+  @CsvSource({"239", "277"})
+  void aRequestFromBeforeTheRestoreMovesNoClient(long seed) {
+    History.Result result =
+        History.run(seed, new HaproxyProxies(/* activeActive= */ false), /* withTrace= */ false);
+    assertThat(result.failure()).isNull();
+  }
+
+  /** In this history, a resumed daemon writes an entry, and deletes it in the same millisecond. */
+  @Test
+  @Tag("haproxy")
+  void aDeletionDoesNotOvertakeAWrite() {
+    History.Result result =
+        History.run(222, new HaproxyProxies(/* activeActive= */ true), /* withTrace= */ false);
+    assertThat(result.failure()).isNull();
+  }
+
   /** In this history, a follower proposes a new client shortly after the clocks have stepped. */
   @Test
   @Tag("haproxy")
