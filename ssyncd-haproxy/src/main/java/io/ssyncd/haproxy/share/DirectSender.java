@@ -42,7 +42,7 @@ public final class DirectSender {
   private static final int QUIET_PERIODS = 5;
 
   /**
-   * Further uses in one half second are not shared. Their own balancer still renews the records.
+   * Further uses between two messages are not shared. Their own balancer still renews the records.
    */
   private static final int MAX_USES = 65_536;
 
@@ -87,6 +87,9 @@ public final class DirectSender {
 
   /** Whether a change was left to the log since the last tick. */
   private boolean skipped;
+
+  /** The period in which uses were last sent. */
+  private long usesPeriod;
 
   private volatile @Nullable PeerEndpoints peers;
 
@@ -153,13 +156,17 @@ public final class DirectSender {
     uses.keySet().removeIf(keys);
   }
 
-  /** Sends the queued changes on the caller's thread. */
+  /** Sends the queued changes on the caller's thread, and the uses once in each period. */
   public synchronized void flush() {
     if (!changes.isEmpty()) {
       Set<String> receivers = receivers();
       streams.forEach((member, stream) -> stream.sent += receivers.contains(member) ? 0 : 1);
       send(changes, basis(), receivers);
       changes.clear();
+    }
+    // A use that waited for the tick would be lost with its host.
+    if (!uses.isEmpty() && usesPeriod != config.nowMs() / PERIOD_MS) {
+      sendUses(receivers());
     }
   }
 
@@ -226,6 +233,7 @@ public final class DirectSender {
   }
 
   private void sendUses(Set<String> members) {
+    usesPeriod = uses.isEmpty() ? usesPeriod : config.nowMs() / PERIOD_MS;
     long aheadMs = members.isEmpty() ? 0 : proposer.clusterTimeOf(0);
     DirectMessage message = new DirectMessage();
     for (Iterator<Map.Entry<OpaqueKey, Long>> each = uses.entrySet().iterator();
