@@ -284,7 +284,7 @@ public final class ChangeProposer {
             : 0;
     if (!pending.store(
         key,
-        pending.addShared(view, wanted, change, assignedMs),
+        PendingChanges.addShared(view, change, assignedMs),
         !wanted.hasSameVersionsAs(
             held == null ? StickEntry.blank(key, entry.layout(), 0) : held))) {
       return wanted;

@@ -211,8 +211,20 @@ final class PendingChanges {
         : merged;
   }
 
-  /** Records the result of {@link #applyShared}. */
-  Pending addShared(View view, StickEntry wanted, StickChange change, long assignedMs) {
+  /**
+   * Records another balancer's change. If that balancer had no record, the change takes nothing
+   * from this one's, which may have been deleted long ago.
+   */
+  static Pending addShared(View known, StickChange change, long assignedMs) {
+    Pending earlier = known.pending();
+    StickEntry entry = change.entry();
+    View view = known;
+    if (change.base() == null && (earlier == null || earlier.change.base() == null)) {
+      StickEntry held =
+          earlier == null ? null : earlier.change.entry().convertTo(entry.layout(), entry);
+      view = new View(earlier, null, Replicated.of(held, known.replicated().current()));
+    }
+    StickEntry wanted = applyShared(view, view.replicated().entry(), change, assignedMs);
     long madeMs = Math.min(change.voidFromMs(), change.entry().usedMs());
     Pending pending = merge(view, wanted, /* assertive= */ false, madeMs, assignedMs);
     StickEntry before = view.replicated().entry();

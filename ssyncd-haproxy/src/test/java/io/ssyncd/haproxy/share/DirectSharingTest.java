@@ -68,6 +68,14 @@ class DirectSharingTest {
   }
 
   @Test
+  void aReceivedBanRevivesNothingFromAnOutdatedReplica() {
+    ScriptedCluster cluster = new ScriptedCluster(Mode.ACTIVE_ACTIVE);
+    cluster.run("commit server=web1; wait 2000; isolate c; delete; wait 2000; stop b");
+    cluster.run("cut all; ban on a; wait 2000; stop a; heal; wait 3000; expect gpt0=1 on log");
+    assertThat(cluster.show("log")).doesNotContain("web1");
+  }
+
+  @Test
   void aReturningBalancerDoesNotCommitAReceivedBanThatWasDeletedMeanwhile() {
     inBothModes(
         """
@@ -159,7 +167,7 @@ class DirectSharingTest {
   void aUseReachesTheOtherBalancersWithoutACommit() {
     ScriptedCluster cluster = new ScriptedCluster(Mode.ACTIVE_ACTIVE).run(ASSIGNED + "wait 1");
     long usedMs = cluster.nowMs();
-    cluster.run("use on b; wait 500");
+    cluster.run("use on b");
     DirectReceiver receiver = cluster.balancer("c").daemon().receiver;
     assertThat(receiver.lastUseOf(KEY)).isEqualTo(usedMs);
     assertThat(cluster.commits()).isEqualTo(1);
