@@ -319,10 +319,14 @@ final class EntryReconciler implements Reconciler.Facts {
     return restore;
   }
 
-  /** Writes up to this many of the {@link DueKeys}, and returns whether any remain. */
+  /**
+   * Writes up to this many of the {@link DueKeys} and the {@link DeferredWrites} that are ready,
+   * and returns whether any remain.
+   */
   boolean writeDueKeys(int limit) {
     DueKeys due = member.due;
-    if (due.isEmpty() || !proposer.hasReplica()) {
+    DeferredWrites deferred = tables.out.deferred;
+    if ((due.isEmpty() && !deferred.hasReady()) || !proposer.hasReplica()) {
       return false;
     }
     if (due.pollOverflow()) {
@@ -331,25 +335,32 @@ final class EntryReconciler implements Reconciler.Facts {
     for (int left = limit; left > 0 && tables.out.encoder.hasReserve(); left--) {
       OpaqueKey key = due.poll();
       StickEntry unqueued = key == null ? due.pollUnqueued() : null;
-      if (key == null && unqueued == null) {
+      OpaqueKey ready = key == null && unqueued == null ? deferred.pollReady() : null;
+      if (key == null && unqueued == null && ready == null) {
         return !due.isEmpty();
       }
       if (unqueued != null) {
         addIfMissing(unqueued);
-      } else if (key != null && tables.mirrors.find(key.scope()) != null) {
-        write(key);
+      } else if (key != null) {
+        write(key, /* wasDeferred= */ false);
+      } else if (ready != null) {
+        write(ready, /* wasDeferred= */ true);
       }
     }
     return true;
   }
 
-  private void write(OpaqueKey key) {
+  private void write(OpaqueKey key, boolean wasDeferred) {
+    if (tables.mirrors.find(key.scope()) == null) {
+      return;
+    }
     LocalEntry local = tables.get(key);
     Action action = reconcile(key, local, null, /* propose= */ true);
     StickEntry wanted = action.wanted();
     if (action.effect() == Action.Effect.WRITE
         && wanted != null
-        && !wanted.isExpiredAt(member.config.nowMs())) {
+        && !wanted.isExpiredAt(member.config.nowMs())
+        && !tables.out.deferred.defer(wanted, local, wasDeferred)) {
       tables.out.put(withLocalServerId(wanted, local), local, originOfWrite(action, local));
     } else if (action.effect() == Action.Effect.ERASE && local != null) {
       tables.out.erase(local.entry());

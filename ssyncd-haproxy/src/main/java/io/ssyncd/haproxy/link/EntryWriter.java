@@ -31,6 +31,7 @@ final class EntryWriter {
   final RecentAssignments assignments = new RecentAssignments();
 
   final ExpiredSessions expiredSessions;
+  final DeferredWrites deferred;
 
   private final LocalTables tables;
   private final MemberState member;
@@ -42,6 +43,7 @@ final class EntryWriter {
     this.tables = tables;
     this.member = tables.member;
     this.expiredSessions = new ExpiredSessions(tables);
+    this.deferred = new DeferredWrites(tables);
   }
 
   /**

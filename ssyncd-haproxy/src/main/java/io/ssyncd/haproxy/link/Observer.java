@@ -30,16 +30,12 @@ final class Observer {
   /** Limits the wait for the first write, which never comes if the configuration disables it. */
   private static final long MAX_WAIT_FOR_WRITE_NANOS = TimeUnit.SECONDS.toNanos(30);
 
-  /** Beyond this many deferred repairs, a full write makes the others. */
-  private static final int MAX_DEFERRED_REPAIRS = 65_536;
-
   private final LocalTables tables;
   private final MemberState member;
 
   /** The keys that ssyncd wrote during the current read, whose data in that read may be older. */
   private final Set<OpaqueKey> writtenDuringRead = new HashSet<>();
 
-  private final Set<OpaqueKey> deferredRepairs = new HashSet<>();
   private boolean reading;
 
   /** Whether a read keeps the expired entries that HAProxy still lists. */
@@ -51,6 +47,10 @@ final class Observer {
   Observer(LocalTables tables) {
     this.tables = tables;
     this.member = tables.member;
+  }
+
+  boolean isReading() {
+    return reading;
   }
 
   void onWritten(OpaqueKey key) {
@@ -67,9 +67,7 @@ final class Observer {
   void onRepairNeeded(StickEntry read, @Nullable StickEntry wanted) {
     if (!reading || wanted == null || !hasSameBans(read, wanted)) {
       member.due.add(read.key(), /* mayBeBan= */ false);
-    } else if (deferredRepairs.size() < MAX_DEFERRED_REPAIRS) {
-      deferredRepairs.add(read.key());
-    } else {
+    } else if (!tables.out.deferred.deferUntilEndOfRead(read.key())) {
       tables.requestFullWrite();
     }
   }
@@ -87,8 +85,6 @@ final class Observer {
   void onReadCompleted() {
     reading = false;
     writtenDuringRead.clear();
-    deferredRepairs.forEach(key -> member.due.add(key, /* mayBeBan= */ false));
-    deferredRepairs.clear();
     tables.transfers.onReadCompleted();
     tables.checks.onCompleted();
     tables.mirrors.onReadCompleted();

@@ -186,6 +186,7 @@ final class PeerConnection {
     socket.send(session.encoder.pending());
     member.proposer.direct().flush();
     Eraser.startIfDue(this);
+    session.tables.out.deferred.startLookupIfDue(this);
     return more || session.encoder.pending().position() > 0;
   }
 

@@ -150,13 +150,18 @@ public final class PeerWriter implements AutoCloseable {
   }
 
   /**
-   * Sends an entry that has the local table's layout and server ID.
+   * Sends an entry that has the local table's layout and server ID, or leaves it to the {@link
+   * DeferredWrites}.
    *
    * @param before the result of {@link #get} for the entry's key
    * @param action the action that asks for the write
    */
   public void put(StickEntry entry, @Nullable LocalEntry before, Action action)
       throws IOException, InterruptedException {
+    if (action.effect() == Action.Effect.WRITE
+        && tables().out.deferred.defer(entry, before, /* wasDeferred= */ false)) {
+      return;
+    }
     tables().out.put(entry, before, EntryReconciler.originOfWrite(action, before));
     if (!session.encoder.hasSpace()) {
       connection.sendWhatFits();

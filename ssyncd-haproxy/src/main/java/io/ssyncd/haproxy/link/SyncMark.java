@@ -128,6 +128,7 @@ final class SyncMark {
             && tables.ancestry.isSettled()
             && member.proposer.isCaughtUp()
             && member.due.isEmpty()
+            && tables.out.deferred.isSettled()
             && member.erasures.isSettled()
         ? Math.max(written, appliedAtLastTick)
         : -1;

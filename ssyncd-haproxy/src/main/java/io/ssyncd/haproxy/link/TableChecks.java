@@ -139,6 +139,7 @@ final class TableChecks {
 
   void onCompleted() {
     completedSinceMs = runningSinceMs;
+    tables.out.deferred.onCheckCompleted();
   }
 
   /** Records that a scan has listed the key, and returns false if the mirror lacks it. */

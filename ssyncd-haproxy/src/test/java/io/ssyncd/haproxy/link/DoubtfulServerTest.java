@@ -98,6 +98,18 @@ class DoubtfulServerTest {
   }
 
   @Test
+  void anotherBalancersCountsDoNotOverwriteABanThatAReadHoldsBack() {
+    assign(0);
+    cluster.run("count on b; wait 1000");
+    balancer.tables.observer.onReadStarted();
+    cluster.run("count on b; wait 1000; expect gpc0=2 on log; expect gpc0=1 on a");
+
+    cluster.run("ban on a");
+    balancer.tables.observer.onReadCompleted();
+    cluster.run("wait 1000; expect gpt0=1 gpc0=2 on all");
+  }
+
+  @Test
   void banDoesNotWaitForTheNameOfASuspectServer() {
     assign(0);
     reloadWithoutTransfer(0);

@@ -253,6 +253,7 @@ public final class ScriptedBalancer
       }
     }
     do {
+      tables.out.deferred.onLookedUp(tables.out.deferred.nextLookup(), Set.of());
       tables.out.encoder.pending().clear();
     } while (writes && tables.isWritten() && tables.reconciler.writeDueKeys(1000));
     synced = writes ? link.member.proposer.recordOf(KEY, cluster.layout) : synced;

@@ -159,6 +159,30 @@ class SimulatedEndpointTest {
     site.await(() -> standby.readiness() == Readiness.State.READY);
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void lateUseIsWrittenUnlessClearTableHasFollowedIt(boolean cleared) throws Exception {
+    Site.Balancer leader = site.new Balancer("a", "b").lead();
+    leader.haproxy.command("set table shop key banned data.gpt0 1");
+    site.await(() -> site.recordCount() == 1);
+    Site.Balancer standby = site.new Balancer("a", "b");
+    standby.sync();
+    site.simulator.runFor(EXPIRE.dividedBy(2));
+    long firstUseMs = site.onlyRecord().usedMs();
+    leader.haproxy.track("banned");
+    site.await(() -> site.onlyRecord().usedMs() > firstUseMs);
+    site.simulator.runFor(Duration.ofMillis(300));
+
+    if (cleared) {
+      standby.haproxy.command("clear table shop key banned");
+    }
+    standby.endpoint.sink().changed(site.cluster.drainAcceptedMutations());
+    standby.sync();
+    site.simulator.runFor(cleared ? Duration.ofSeconds(5) : EXPIRE.multipliedBy(3).dividedBy(4));
+
+    assertThat(standby.haproxy.keysInOrderOfArrival()).hasSize(cleared ? 0 : 1);
+  }
+
   @Test
   void purgeAndClearSucceedRightAfterHaproxyHasDied() throws Exception {
     Site.Balancer leader = site.new Balancer("a", "b").lead();
