@@ -268,8 +268,12 @@ class EndpointsOnAtomixTest {
     assertThat(base.records().get(KEY)).isNotNull().isEqualTo(behind.channel.state().get(KEY));
     behind.channel.releaseSynced();
     assertThat(behind.previouslySynced()).isEmpty();
-
     behind.kill();
+
+    Member again = start(name);
+    assertThat(again.previouslySynced().orElseThrow().records().digest())
+        .isEqualTo(base.records().digest());
+    again.kill();
     OwnFiles.deleteRecursively(directory.resolve(name).resolve("log"));
     assertThat(start(name).previouslySynced()).isEmpty();
   }
@@ -302,6 +306,24 @@ class EndpointsOnAtomixTest {
     assertThat(released).isCompleted();
     assertThat(start(name).previouslySynced().orElseThrow().records().count(F1.kind()))
         .isEqualTo(2);
+  }
+
+  @Test
+  void markSurvivesAnOwnSnapshotThatCouldNotWaitForIt() throws Exception {
+    startCluster("a", "b", "c");
+    put("first");
+    Member member = running.get(leader().name.equals("c") ? "b" : "c");
+    member.channel.markSynced(member.channel.state().appliedIndex(), NOTE);
+    Path file = directory.resolve(member.name).resolve("synced-" + F1.kind().word());
+    awaitThat(() -> Files.exists(file) && Files.size(file) > 0);
+    put("second");
+    member.log.snapshot().get(40, TimeUnit.SECONDS);
+    member.kill();
+
+    SyncedReplica base = start(member.name).previouslySynced().orElseThrow();
+
+    assertThat(base.records().count(F1.kind())).isEqualTo(1);
+    assertThat(base.note()).isEqualTo(NOTE);
   }
 
   @Test

@@ -199,7 +199,9 @@ final class EmbeddedRaftServer {
                 .apply(PendingOperation.forReadBarrier(tuning.proposalTimeout()));
     catchUp =
         new FollowerCatchUp(context, network, dependencies.lastContact(), guards.counters(), space);
-    snapshotReceiver = new SnapshotReceiver(context, space);
+    snapshotReceiver =
+        new SnapshotReceiver(
+            context, space, dependencies.serviceType().stateMachineAdapter().snapshotGate());
     protocol.setCatchUp(catchUp, snapshotReceiver);
     reconfiguration =
         new RaftConfigurationReconciler(

@@ -3,7 +3,7 @@ package io.ssyncd.log.internal;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
-/** Lets a state machine delay the moment at which its own snapshot replaces the previous one. */
+/** Lets a state machine prepare for the moment at which a snapshot replaces the earlier states. */
 @FunctionalInterface
 public interface SnapshotGate {
   /** How long a written snapshot waits for the gate. */
@@ -17,4 +17,10 @@ public interface SnapshotGate {
    * @return completes once a restart no longer needs any state before the current one
    */
   CompletableFuture<?> whenEarlierStatesAreObsolete();
+
+  /**
+   * Called before this member's or the leader's snapshot is adopted, while the earlier states can
+   * still be replayed. It may block, because it runs on the thread that has written the snapshot.
+   */
+  default void beforeAdopting(long snapshotIndex) {}
 }

@@ -39,6 +39,7 @@ import org.slf4j.LoggerFactory;
  *       time says when
  *   <li>{@code confirmed}: the index of the last purge or clear that this host has executed
  *   <li>{@code synced-KIND}: the index up to which a proxy was in sync; see {@link SyncedReplicas}
+ *   <li>{@code synced-KIND.records}: the records at that index, if a snapshot has overtaken it
  *   <li>{@code log/}: the Raft log
  *   <li>{@code staged-backup}: the daemon's copy of a backup from which to form a new cluster
  *   <li>{@code before-restore-TIME/}: the Raft log that such a restore replaced

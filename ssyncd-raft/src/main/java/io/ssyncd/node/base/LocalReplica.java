@@ -12,6 +12,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -116,6 +117,15 @@ public final class LocalReplica {
     return loaded == null || isObsolete(loaded) ? replicated : loaded;
   }
 
+  /** Applies the stored log to a new table, which the caller sees first. Blocks on disk I/O. */
+  public SessionTable replayStoredLog(Consumer<SessionTable> prepare)
+      throws IOException, InterruptedException {
+    SessionTable loaded = SessionTable.omittingServices(serviceCodes);
+    prepare.accept(loaded);
+    raft.replayStoredEntries(loaded);
+    return loaded;
+  }
+
   /** Builds the copy if this member needs one, and returns whether it did. Blocks on disk I/O. */
   public synchronized boolean loadIfNeeded() throws IOException, InterruptedException {
     ReplicaState state = raft.replicaState();
@@ -125,8 +135,7 @@ public final class LocalReplica {
         || isCaughtUp()) {
       return false;
     }
-    SessionTable loaded = SessionTable.omittingServices(serviceCodes);
-    raft.replayStoredEntries(loaded);
+    SessionTable loaded = replayStoredLog(empty -> {});
     boolean isAhead = !isObsolete(loaded);
     copy.set(isAhead ? loaded : null);
     logWasRead = true;

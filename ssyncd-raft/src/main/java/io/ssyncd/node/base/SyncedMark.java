@@ -28,10 +28,13 @@ record SyncedMark(String identity, long index, OptionalLong digest, Bytes note) 
   private static final int CHECKED_BYTES = FILE_BYTES - Integer.BYTES;
 
   static SyncedMark read(Path file) throws IOException {
-    byte[] bytes;
     try (InputStream in = Files.newInputStream(file)) {
-      bytes = in.readNBytes(FILE_BYTES);
+      return read(in);
     }
+  }
+
+  static SyncedMark read(InputStream in) throws IOException {
+    byte[] bytes = in.readNBytes(FILE_BYTES);
     if (bytes.length < FILE_BYTES
         || ByteBuffer.wrap(bytes).getInt(CHECKED_BYTES) != Checksums.crc32c(bytes, CHECKED_BYTES)) {
       throw new IOException("its checksum is wrong");
@@ -52,18 +55,22 @@ record SyncedMark(String identity, long index, OptionalLong digest, Bytes note) 
     }
   }
 
-  void write(Path file) throws IOException {
+  byte[] encode() {
     FieldWriter fields = new FieldWriter().writeU8(VERSION).writeUtf8(identity).writeI64(index);
     fields.writeBoolean(digest.isPresent()).writeI64(digest.orElse(0));
     fields.writeU16(note.length()).writeBytes(note.toArray());
     ByteBuffer bytes = ByteBuffer.allocate(FILE_BYTES).put(fields.toByteArray());
     bytes.putInt(CHECKED_BYTES, Checksums.crc32c(bytes.array(), CHECKED_BYTES));
+    return bytes.array();
+  }
+
+  void write(Path file) throws IOException {
     if (!Files.exists(file)) {
       OwnFiles.create(file).close();
     }
     // Unlike a FileChannel, this completes the write when the shutdown interrupts the thread.
     try (RandomAccessFile out = new RandomAccessFile(file.toFile(), "rw")) {
-      out.write(bytes.array());
+      out.write(encode());
     }
   }
 }

@@ -1,12 +1,10 @@
 package io.ssyncd.node.base;
 
-import io.ssyncd.log.Outcome;
-import io.ssyncd.log.entry.Entry;
+import io.ssyncd.log.internal.SnapshotGate;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.Kind;
 import io.ssyncd.table.TableView;
 import io.ssyncd.table.state.SessionTable;
-import io.ssyncd.table.state.TableListener;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,33 +12,39 @@ import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
-import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.Predicate;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tells a restarted daemon which records its proxy had, by saving only a log index. Thread-safe.
+ * Tells a restarted daemon which records its proxy had. Thread-safe.
  *
- * <p><b>A view has exactly the records of its marked index, or does not exist.</b> A mark never
- * exceeds the applied index, and a starting log applies its stored entries up to there without a
- * quorum. This class takes a copy-on-write view when that replay passes the mark, so later entries
- * and the leader's snapshot cannot affect it. If the replay begins with a newer snapshot, that
- * snapshot serves only if its digest proves that the records are the same. This member's own
- * snapshot therefore replaces the previous one only once the saved marks have reached it.
+ * <p><b>The records of the saved mark can be rebuilt from the disk until a newer mark replaces it,
+ * or a purge erases them.</b> A mark is only a log index. It never exceeds the applied index, and a
+ * starting log applies its stored entries up to there without a quorum; see {@link MarkFinder}.
+ * Before a snapshot overtakes the mark, its records go to {@link MarkCopies}. This member's own
+ * snapshot first waits for a newer mark, which normally makes that copy unnecessary.
  */
-public final class SyncedReplicas implements TableListener {
+public final class SyncedReplicas implements SnapshotGate {
   private static final Logger log = LoggerFactory.getLogger(SyncedReplicas.class);
 
   /** The records at the previous daemon's mark, with their stored times. */
   public record Recovered(TableView records, Bytes note) {}
+
+  /** See {@link LocalReplica#replayStoredLog}. */
+  @FunctionalInterface
+  public interface StoredLog {
+    SessionTable replay(Consumer<SessionTable> prepare) throws IOException, InterruptedException;
+  }
 
   /** A snapshot that waits for a mark. */
   private record Hold(long index, CompletableFuture<Void> released) {}
@@ -48,13 +52,22 @@ public final class SyncedReplicas implements TableListener {
   private final Path directory;
   private final SessionTable table;
   private final Supplier<Optional<String>> identity;
+  private final StoredLog storedLog;
   private final Executor writer;
+  private final MarkFinder finder;
+  private final MarkCopies copies;
 
-  /** The previous daemon's marks that the replay has not reached. Guarded by this object. */
-  private final Map<Kind, SyncedMark> awaited = new ConcurrentHashMap<>();
+  /** Serialises {@link #beforeAdopting}, which must not hold this object's lock during I/O. */
+  private final Object adoptionLock = new Object();
+
+  /** The saved marks that no snapshot has overtaken. */
+  private final Map<Kind, SyncedMark> replayable = new ConcurrentHashMap<>();
+
+  /** No stored snapshot is newer than this index, so a mark that reaches it needs no copy. */
+  private final AtomicLong snapshotBound = new AtomicLong();
 
   private final Map<Kind, SyncedMark> previous = new ConcurrentHashMap<>();
-  private final Map<Kind, TableView> views = new ConcurrentHashMap<>();
+  private final Map<Kind, Recovered> views = new ConcurrentHashMap<>();
 
   /** The newest mark of each kind that waits for the writer. */
   private final Map<Kind, SyncedMark> unwritten = new ConcurrentHashMap<>();
@@ -73,11 +86,18 @@ public final class SyncedReplicas implements TableListener {
    * @param writer runs one task at a time, which may block on the disk
    */
   public SyncedReplicas(
-      Path directory, SessionTable table, Supplier<Optional<String>> identity, Executor writer) {
+      Path directory,
+      SessionTable table,
+      Supplier<Optional<String>> identity,
+      StoredLog storedLog,
+      Executor writer) {
     this.directory = directory;
     this.table = table;
     this.identity = identity;
+    this.storedLog = storedLog;
     this.writer = writer;
+    this.finder = new MarkFinder(table, this::onFound);
+    this.copies = new MarkCopies(directory, table);
   }
 
   private Path fileOf(Kind kind) {
@@ -85,7 +105,7 @@ public final class SyncedReplicas implements TableListener {
   }
 
   /** Reads the previous daemon's marks. Call before the log starts. */
-  public synchronized void beforeReplay() {
+  public void beforeReplay() {
     for (Kind kind : Kind.values()) {
       Path file = fileOf(kind);
       try {
@@ -100,11 +120,10 @@ public final class SyncedReplicas implements TableListener {
             e.toString());
       }
     }
-    awaited.putAll(previous);
-    if (!awaited.isEmpty()) {
-      table.onApplied(this);
-    }
-    table.setSnapshotGate(this::holdSnapshot);
+    replayable.putAll(previous);
+    copies.open();
+    finder.start(previous);
+    table.setSnapshotGate(this);
   }
 
   /**
@@ -113,10 +132,8 @@ public final class SyncedReplicas implements TableListener {
    * @return whether any view is left to release
    */
   public boolean afterReplay() {
-    table.noMore(this);
-    synchronized (this) {
-      awaited.clear();
-    }
+    finder.stop();
+    snapshotBound.accumulateAndGet(table.appliedIndex(), Math::max);
     String current = identity.get().orElse("");
     previous.forEach(
         (kind, mark) -> {
@@ -124,58 +141,30 @@ public final class SyncedReplicas implements TableListener {
             release(kind);
           }
         });
+    for (Kind kind : Kind.values()) {
+      if (!views.containsKey(kind)) {
+        replayable.remove(kind);
+        copies.load(kind, current).ifPresent(found -> views.put(kind, found));
+      }
+    }
     replayed.complete(null);
     return !views.isEmpty();
   }
 
-  @Override
-  public void beforeApplying(long index) {
-    takeViews(mark -> mark.index() < index, /* exact= */ true);
-  }
-
-  @Override
-  public void applied(long index, @Nullable Entry entry, Outcome outcome) {
-    takeViews(mark -> mark.index() == index, /* exact= */ true);
-  }
-
-  @Override
-  public void restored(long index) {
-    takeViews(mark -> mark.index() == index, /* exact= */ true);
-    takeViews(mark -> mark.index() < index, /* exact= */ false);
-  }
-
-  private synchronized void takeViews(Predicate<SyncedMark> isReached, boolean exact) {
-    awaited.forEach(
-        (kind, mark) -> {
-          if (isReached.test(mark)) {
-            awaited.remove(kind);
-            OptionalLong digest = table.digestAt(kind, table.appliedIndex());
-            if (mark.digest().isPresent() ? mark.digest().equals(digest) : exact) {
-              views.put(kind, table.freeze(kind));
-              savedIndexes.put(kind, mark.index());
-            }
-          }
-        });
+  private synchronized void onFound(Kind kind, TableView view) {
+    SyncedMark mark = Objects.requireNonNull(previous.get(kind));
+    views.put(kind, new Recovered(view, mark.note()));
+    savedIndexes.put(kind, mark.index());
   }
 
   /** Completes when the log has started. An endpoint can open before that. */
   public CompletableFuture<Optional<Recovered>> whenRecovered(Kind kind) {
-    return replayed.thenApply(done -> find(kind));
-  }
-
-  private Optional<Recovered> find(Kind kind) {
-    TableView view = views.get(kind);
-    SyncedMark mark = previous.get(kind);
-    return view == null || mark == null
-        ? Optional.empty()
-        : Optional.of(new Recovered(view, mark.note()));
+    return replayed.thenApply(done -> Optional.ofNullable(views.get(kind)));
   }
 
   /** Frees a view. The file stays, in case this daemon dies before its first mark. */
   public void release(Kind kind) {
-    synchronized (this) {
-      awaited.remove(kind);
-    }
+    finder.cancel(kind);
     views.remove(kind);
   }
 
@@ -194,10 +183,11 @@ public final class SyncedReplicas implements TableListener {
   }
 
   /**
-   * A mark that has not reached the previous snapshot is useless already. An absent proxy therefore
-   * delays only one snapshot.
+   * A mark that has not reached the previous snapshot has its copy already. An absent proxy
+   * therefore delays only one snapshot.
    */
-  private synchronized CompletableFuture<?> holdSnapshot() {
+  @Override
+  public synchronized CompletableFuture<?> whenEarlierStatesAreObsolete() {
     savedIndexes.keySet().removeAll(holds.keySet());
     holds.clear();
     long index = table.appliedIndex();
@@ -211,6 +201,54 @@ public final class SyncedReplicas implements TableListener {
           }
         });
     return CompletableFuture.allOf(all.toArray(CompletableFuture<?>[]::new));
+  }
+
+  @Override
+  public void beforeAdopting(long snapshotIndex) {
+    synchronized (adoptionLock) {
+      snapshotBound.accumulateAndGet(snapshotIndex, Math::max);
+      Map.copyOf(replayable)
+          .forEach(
+              (kind, mark) -> {
+                if (mark.index() < snapshotIndex
+                    && replayable.remove(kind, mark)
+                    && copies.mayCopy(mark)) {
+                  copyRecords(kind, mark);
+                }
+              });
+    }
+  }
+
+  /** A failure must not stop the snapshot, because the log would then fill the disk. */
+  private void copyRecords(Kind kind, SyncedMark mark) {
+    try {
+      TableView records = rebuild(kind, mark);
+      if (records != null) {
+        copies.save(kind, mark, records);
+      }
+    } catch (IOException e) {
+      log.info(
+          "Cannot copy the records of {}, so the next daemon may have to judge the proxy's changes"
+              + " by their times. Cause: {}",
+          fileOf(kind),
+          e.toString());
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private @Nullable TableView rebuild(Kind kind, SyncedMark mark)
+      throws IOException, InterruptedException {
+    // The replay needs memory for a second replica. A member that has fallen behind can skip it.
+    TableView current = table.freeze(kind);
+    if (mark.digest().isPresent()
+        && mark.digest().equals(table.digestAt(kind, current.appliedIndex()))) {
+      return current;
+    }
+    Map<Kind, TableView> found = new EnumMap<>(Kind.class);
+    SessionTable unused =
+        storedLog.replay(empty -> new MarkFinder(empty, found::put).start(Map.of(kind, mark)));
+    return found.get(kind);
   }
 
   private synchronized void onSaved(Kind kind, long index) {
@@ -227,7 +265,11 @@ public final class SyncedReplicas implements TableListener {
     try {
       if (mark != null) {
         mark.write(fileOf(kind));
+        replayable.put(kind, mark);
         onSaved(kind, mark.index());
+        if (mark.index() >= snapshotBound.get()) {
+          copies.delete(kind);
+        }
       }
     } catch (IOException e) {
       if (!writeFailed.getAndSet(true)) {

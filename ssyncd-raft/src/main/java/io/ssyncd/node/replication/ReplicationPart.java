@@ -120,6 +120,7 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
             config.dataDirectory(),
             context.table(),
             context.raft()::identity,
+            cluster.replica()::replayStoredLog,
             context.threads().persistence());
     proposals =
         new ProposalRouter(

@@ -248,6 +248,11 @@ public final class SessionTable implements TableView, StateMachine, SnapshotGate
     return snapshotGate.whenEarlierStatesAreObsolete();
   }
 
+  @Override
+  public void beforeAdopting(long snapshotIndex) {
+    snapshotGate.beforeAdopting(snapshotIndex);
+  }
+
   /** Captures the whole state for a backup. Entries are not applied during the call. */
   public StateBackup captureBackup() throws IOException {
     synchronized (snapshotLock) {

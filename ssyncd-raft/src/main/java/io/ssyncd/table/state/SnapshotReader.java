@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.util.Collection;
 import java.util.SortedMap;
+import java.util.TreeMap;
 import java.util.UUID;
 
 /**
@@ -52,6 +53,19 @@ final class SnapshotReader {
       // or outcome code.
       throw reader.from.corruptionError(String.valueOf(e.getMessage()), e);
     }
+  }
+
+  /** Reads what {@link KindSnapshot#write} wrote. */
+  static TableState readRecordsOnly(InputStream source) throws IOException {
+    SnapshotReader reader = new SnapshotReader(source, new Interner(), new TreeMap<>());
+    try {
+      reader.state.appliedIndex = reader.from.readLong("applied index");
+      reader.readRecordsOfAllScopes(reader.state.scopes);
+    } catch (IllegalArgumentException e) {
+      throw reader.from.corruptionError(String.valueOf(e.getMessage()), e);
+    }
+    reader.from.verifyChecksumAndEndOfInput();
+    return reader.state;
   }
 
   private TableState read() throws IOException {

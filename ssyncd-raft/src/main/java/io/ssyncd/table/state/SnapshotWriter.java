@@ -172,8 +172,7 @@ final class SnapshotWriter implements StateMachine.Snapshot {
     }
   }
 
-  private static void writeRecordList(PackedRecordList recordList, DataOutputStream to)
-      throws IOException {
+  static void writeRecordList(PackedRecordList recordList, DataOutputStream to) throws IOException {
     to.writeByte(recordList.scope().kind().code());
     writeName(recordList.scope().name(), to);
     to.writeInt(recordList.size());

@@ -64,6 +64,7 @@ import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import io.ssyncd.log.atomix.storage.SnapshotTaker;
+import io.ssyncd.log.internal.SnapshotGate;
 import io.ssyncd.log.io.Checksums;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
@@ -217,7 +218,7 @@ public final class StandaloneRaftServer implements AutoCloseable {
     guards.pausePreVotesWhile(context::isAwaitingSlowVotes);
     guards.setCatchUp(
         new FollowerCatchUp(context, protocol(), lastContact, counters, space),
-        new SnapshotReceiver(context, space));
+        new SnapshotReceiver(context, space, SnapshotGate.OPEN));
     guards.setElectionEligibility(
         new ElectionEligibility(
             context,

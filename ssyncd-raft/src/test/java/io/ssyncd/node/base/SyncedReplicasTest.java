@@ -27,6 +27,7 @@ import java.util.Optional;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -79,8 +80,26 @@ class SyncedReplicasTest {
 
   private void beginStart() {
     table = new SessionTable();
-    synced = new SyncedReplicas(directory, table, () -> Optional.of(identity), Runnable::run);
+    synced =
+        new SyncedReplicas(
+            directory, table, () -> Optional.of(identity), this::replayStoredLog, Runnable::run);
     synced.beforeReplay();
+  }
+
+  private SessionTable replayStoredLog(Consumer<SessionTable> prepare) {
+    SessionTable copy = new SessionTable();
+    prepare.accept(copy);
+    log.forEach(copy::apply);
+    return copy;
+  }
+
+  private byte[] adoptSnapshot() throws IOException {
+    table.beforeAdopting(table.appliedIndex());
+    return snapshot();
+  }
+
+  private Path copy() {
+    return directory.resolve("synced-haproxy.records");
   }
 
   private void replay() {
@@ -185,6 +204,67 @@ class SyncedReplicasTest {
   }
 
   @Test
+  void copyOutlastsSnapshotsUntilAMarkReachesTheLastOne() throws IOException {
+    synced.mark(KIND, put(1, 1), NOTE);
+    put(1, 2);
+    Recovered found = restartFrom(adoptSnapshot()).orElseThrow();
+    assertThat(found.records().records(TABLE)).containsExactly(record(1, 1));
+    assertThat(found.note()).isEqualTo(NOTE);
+    long lagging = put(1, 3);
+    put(1, 4);
+    byte[] second = adoptSnapshot();
+    synced.mark(KIND, lagging, NOTE);
+    assertThat(restartFrom(second).orElseThrow().records().get(record(1, 1).key()))
+        .isEqualTo(record(1, 1));
+
+    synced.mark(KIND, table.appliedIndex(), NOTE);
+
+    assertThat(copy()).doesNotExist();
+    assertThat(restartFrom(adoptSnapshot()).orElseThrow().records().records(TABLE))
+        .containsExactly(record(1, 4));
+    assertThat(copy()).doesNotExist();
+  }
+
+  @Test
+  void purgeErasesTheCopyAndPreventsAnother() throws IOException {
+    synced.mark(KIND, put(1, 1), NOTE);
+    put(1, 2);
+    adoptSnapshot();
+    assertThat(copy()).exists();
+
+    eraseDisks();
+    assertThat(copy()).doesNotExist();
+
+    synced.mark(KIND, put(1, 3), NOTE);
+    eraseDisks();
+    adoptSnapshot();
+    assertThat(copy()).doesNotExist();
+  }
+
+  private void eraseDisks() {
+    commit(new Entry.Purge(List.of(new Mutation.Delete(record(1, 1).key())), true, 0));
+  }
+
+  @Test
+  void damagedOrForeignCopyGivesNoViewAndIsDeleted() throws IOException {
+    synced.mark(KIND, put(1, 1), NOTE);
+    put(1, 2);
+    byte[] snapshot = adoptSnapshot();
+    byte[] intact = Files.readAllBytes(copy());
+    for (int offset : List.of(25, intact.length - 6)) {
+      byte[] flipped = intact.clone();
+      flipped[offset] ^= 1;
+      Files.write(copy(), flipped);
+      assertThat(restartFrom(snapshot)).isEmpty();
+      assertThat(copy()).doesNotExist();
+    }
+    Files.write(copy(), intact);
+    identity = "fedcba9876543210";
+    assertThat(restartFrom(snapshot)).isEmpty();
+    assertThat(copy()).doesNotExist();
+  }
+
+  @Test
   void snapshotWaitsUntilTheSavedMarkHasReachedIt() throws IOException {
     assertThat(table.whenEarlierStatesAreObsolete()).isDone();
     synced.mark(KIND, put(1, 1), NOTE);
@@ -281,7 +361,9 @@ class SyncedReplicasTest {
   @Test
   void hangingDiskKeepsOnlyTheNewestMark() {
     List<Runnable> queued = new ArrayList<>();
-    synced = new SyncedReplicas(directory, table, () -> Optional.of(identity), queued::add);
+    synced =
+        new SyncedReplicas(
+            directory, table, () -> Optional.of(identity), this::replayStoredLog, queued::add);
     synced.afterReplay();
     synced.mark(KIND, put(1, 1), NOTE);
     synced.mark(KIND, put(1, 2), NOTE);

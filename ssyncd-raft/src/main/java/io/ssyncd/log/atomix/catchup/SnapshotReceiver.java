@@ -10,6 +10,7 @@ import io.ssyncd.log.atomix.storage.CrashSafeSnapshotStore;
 import io.ssyncd.log.atomix.storage.EntryApplier;
 import io.ssyncd.log.concurrent.RepeatedFailure;
 import io.ssyncd.log.concurrent.Threads;
+import io.ssyncd.log.internal.SnapshotGate;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.CompletableFuture;
@@ -40,6 +41,7 @@ public final class SnapshotReceiver {
   private final RaftContext context;
   private final CrashSafeSnapshotStore store;
   private final FreeSpace space;
+  private final SnapshotGate gate;
   private final ThreadPoolExecutor thread;
   private final RepeatedFailure refusals = new RepeatedFailure();
 
@@ -59,10 +61,11 @@ public final class SnapshotReceiver {
     }
   }
 
-  public SnapshotReceiver(RaftContext context, FreeSpace space) {
+  public SnapshotReceiver(RaftContext context, FreeSpace space, SnapshotGate gate) {
     this.context = context;
     this.store = CrashSafeSnapshotStore.of(context);
     this.space = space;
+    this.gate = gate;
     this.thread = Threads.newOnDemandExecutor("ssyncd-receive-" + context.getName());
   }
 
@@ -145,6 +148,7 @@ public final class SnapshotReceiver {
         throw new IOException("it has a wrong length or checksum");
       }
       draft.finish();
+      gate.beforeAdopting(chunk.snapshotIndex());
       draft.adopt();
       discard();
       log.info("Received the snapshot at index {} from {}.", chunk.snapshotIndex(), chunk.leader());

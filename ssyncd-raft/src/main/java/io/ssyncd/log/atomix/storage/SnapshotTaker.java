@@ -333,7 +333,7 @@ public final class SnapshotTaker {
       } catch (IOException e) {
         return postponeIfOutOfSpace(e, draft.bodyBytes());
       }
-      if (!awaitGate(gate)) {
+      if (!awaitGate(gate, index)) {
         return () -> {};
       }
       // A member whose log ends before its snapshot cannot stand for election. Without this sync, a
@@ -350,11 +350,14 @@ public final class SnapshotTaker {
   }
 
   /** Returns false if the log has stopped while the gate was closed. */
-  private boolean awaitGate(CompletableFuture<?> gate) {
+  private boolean awaitGate(CompletableFuture<?> gate, long index) {
     Object unused =
         CompletableFuture.anyOf(gate, stopped)
             .completeOnTimeout(false, SnapshotGate.MAX_DELAY.toMillis(), TimeUnit.MILLISECONDS)
             .join();
+    if (!stopped.isDone()) {
+      replica.snapshotGate().beforeAdopting(index);
+    }
     return gate.isDone() || !stopped.isDone();
   }
 
