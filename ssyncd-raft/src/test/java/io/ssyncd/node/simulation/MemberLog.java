@@ -134,6 +134,7 @@ final class MemberLog implements ReplicatedLog {
   void receive(LogModel.Disk leaders) {
     LogModel.Disk disk = host.disk;
     if (disk.lastIndex < leaders.snapshotIndex) {
+      gate().beforeAdopting(leaders.snapshotIndex);
       disk.snapshot = leaders.snapshot;
       disk.snapshotIndex = leaders.snapshotIndex;
     }
@@ -199,6 +200,10 @@ final class MemberLog implements ReplicatedLog {
     return lastSnapshot.copy();
   }
 
+  private SnapshotGate gate() {
+    return machine instanceof SnapshotGate own ? own : SnapshotGate.OPEN;
+  }
+
   private CompletableFuture<Void> takeSnapshot() {
     long index = appliedIndex;
     if (index <= host.disk.snapshotIndex) {
@@ -210,12 +215,13 @@ final class MemberLog implements ReplicatedLog {
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    SnapshotGate gate = machine instanceof SnapshotGate own ? own : SnapshotGate.OPEN;
+
     return process
-        .orTimeout(gate.whenEarlierStatesAreObsolete(), SnapshotGate.MAX_DELAY)
+        .orTimeout(gate().whenEarlierStatesAreObsolete(), SnapshotGate.MAX_DELAY)
         .handleAsync(
             (opened, timeout) -> {
               if (index > host.disk.snapshotIndex) {
+                gate().beforeAdopting(index);
                 host.disk.snapshot = bytes.toByteArray();
                 host.disk.snapshotIndex = index;
               }
