@@ -54,9 +54,9 @@ import picocli.CommandLine.Option;
       "",
       "Exit codes: 0 no member's files contain the records; 1 no session has that",
       "hidden-... name; 65 no such stick table, or ssyncd cannot delete the records",
-      "from a local table; 75 there is no quorum, or some members have not finished,",
-      "which they then do by themselves; 77 nothing matched, but only root and",
-      "the group in control.secrets may search secret keys."
+      "from a local table; 75 there is no quorum, a balancer could not be searched,",
+      "or some members have not finished, which they then do by themselves; 77 nothing",
+      "matched, but only root and the group in control.secrets may search secret keys."
     })
 public final class PurgeCommand extends BaseCommand {
 
@@ -100,7 +100,8 @@ public final class PurgeCommand extends BaseCommand {
           context.sendLongRunningRequest(request.deepCopy().put("dryRun", true), "searching");
       context.warnIfSecretSessionKeysSkipped(found.result());
       String question =
-          "Purge "
+          formatFailedSearches(found.as(PurgeResponse.class))
+              + "Purge "
               + formatRecordCounts(found.as(PurgeResponse.class).scopes(), "record")
               + " from all members?";
       if (!context.confirm(question, "Cancelled. No records were purged.")) {
@@ -147,11 +148,24 @@ public final class PurgeCommand extends BaseCommand {
         out,
         members.away(),
         "NOT ERASED on these unreachable members (the purge continues when they return): ");
+    out.append(formatFailedSearches(result));
     appendListIfNotEmpty(
         out,
         result.stays(),
         "NOT REMOVED from these local tables, so the records will be replicated again: ");
     appendZeroedTables(out, result.zeroed());
+    return out.toString();
+  }
+
+  private static String formatFailedSearches(PurgeResponse result) {
+    StringBuilder out = new StringBuilder();
+    result
+        .unsearched()
+        .forEach(
+            (balancer, cause) ->
+                out.append("NOT SEARCHED for unreplicated entries (rerun purge): ")
+                    .append(TerminalEscaper.escape(balancer + ": " + cause))
+                    .append('\n'));
     return out.toString();
   }
 

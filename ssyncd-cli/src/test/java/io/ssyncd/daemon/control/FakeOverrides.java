@@ -26,6 +26,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -39,6 +40,7 @@ final class FakeOverrides
   private final List<OpaqueRecord> pending = new ArrayList<>();
   private volatile @Nullable Intake intake;
   volatile boolean unreachable;
+  volatile boolean searchFails;
 
   FakeOverrides(Kind kind) {
     this.kind = kind;
@@ -69,6 +71,14 @@ final class FakeOverrides
     }
     pending.clear();
     return true;
+  }
+
+  @Override
+  public List<SessionRecord> findLocalEntries(Predicate<SessionKey> filter) throws IOException {
+    if (searchFails) {
+      throw new IOException("timed out");
+    }
+    return List.of();
   }
 
   private boolean offer(OpaqueRecord record) {

@@ -84,6 +84,7 @@ class OverrideCommandsTest {
   @BeforeEach
   void makeChanges() throws Exception {
     SERVERS.unreachable = false;
+    SERVERS.searchFails = false;
     var unused = node.resetOverrides(key -> true, false);
     SERVERS.change("web", "s1 state", "maint", "ready", "");
     SERVERS.change("web", "s1 weight", "5", "1", "b, c");
@@ -123,6 +124,25 @@ class OverrideCommandsTest {
     assertThat(out)
         .containsPattern("hidden-\\w{8} +\\(absent\\) +\\(hidden\\)")
         .containsPattern("hidden-\\w{8} +\\(hidden\\) +\\(absent\\)");
+  }
+
+  @Test
+  void purgeReportsWhatItErasedAndWhichSearchFailed() throws Exception {
+    node.commitLocalOverrides();
+    SERVERS.searchFails = true;
+    String purge = "purge --kind haproxy-server --older-than 1d --yes";
+    String failure = "NOT SEARCHED for unreplicated entries (rerun purge): a: timed out\n";
+
+    assertThat(run(purge + " --dry-run")).isEqualTo(ExitCode.TRY_AGAIN);
+    assertThat(out).startsWith("would purge 3 records").endsWith(failure);
+    assertThat(run(purge)).isEqualTo(ExitCode.TRY_AGAIN);
+    assertThat(out).startsWith("purged 3 records").endsWith("Erased from disk on: a\n" + failure);
+    assertThat(run("-o json purge --address nobody --yes")).isEqualTo(ExitCode.TRY_AGAIN);
+    assertThat(out).contains("\"incomplete\"", "\"unsearched\"", "timed out");
+
+    SERVERS.searchFails = false;
+    assertThat(run(purge)).isEqualTo(ExitCode.OK);
+    assertThat(out).doesNotContain("NOT SEARCHED");
   }
 
   @Test

@@ -110,17 +110,21 @@ public final class PurgeCoordinator {
     keys.addAll(candidates);
     List<Zeroed> zeroed = findZeroedTables(keys);
     if (dryRun) {
-      requireSearched(local, "Nothing was purged");
-      return new PurgeReport(counts, zeroed, 0, List.of(), List.of(), List.of());
+      return new PurgeReport(
+          counts,
+          zeroed,
+          0,
+          List.of(),
+          List.of(),
+          List.of(),
+          failuresOfReachable(local.failures()));
     }
     commitTimesWhereNeeded(
         counts.keySet(),
         scope -> Lists.any(zeroed, each -> each.table().equals(scope)) && keepsAnyKey(scope, keys));
     long end = commitDeletes(Lists.map(keys, Mutation.Delete::new), /* last= */ true);
     log.info("The purge is committed. Records removed: {}. Last log entry: {}.", counts, end);
-    PurgeReport report = await(counts, zeroed, end, /* onDisk= */ true);
-    requireSearched(local, "The records that were found are purged");
-    return report;
+    return await(counts, zeroed, local.failures(), end, /* onDisk= */ true);
   }
 
   /** Release 1.3.0 cannot list its entries. */
@@ -140,16 +144,10 @@ public final class PurgeCoordinator {
   }
 
   /** Ignores a balancer that has become unreachable, because the report names it. */
-  private void requireSearched(LocalEntrySearch.Result search, String outcome)
-      throws LogUnavailableException {
-    for (String balancer : searchableBalancers()) {
-      String failure = search.failures().get(balancer);
-      if (failure != null) {
-        throw new LogUnavailableException(
-            "%s. The unreplicated entries of %s could not be searched (%s), so repeat the command."
-                .formatted(outcome, balancer, failure));
-      }
-    }
+  private SortedMap<String, String> failuresOfReachable(SortedMap<String, String> searchFailures) {
+    SortedMap<String, String> failures = new TreeMap<>(searchFailures);
+    failures.keySet().retainAll(searchableBalancers());
+    return failures;
   }
 
   public PurgeReport unban(Collection<SessionKey> keys)
@@ -175,7 +173,7 @@ public final class PurgeCoordinator {
     commitTimesWhereNeeded(counts.keySet(), scope -> false);
     long end = commitDeletes(Lists.map(keys, Mutation.Delete::new), /* last= */ false);
     log.info("An operator has unbanned a client. Records removed: {}. Log entry: {}.", counts, end);
-    return await(counts, findZeroedTables(keys), end, /* onDisk= */ false);
+    return await(counts, findZeroedTables(keys), new TreeMap<>(), end, /* onDisk= */ false);
   }
 
   private void requireNoRestore() throws LogUnavailableException {
@@ -323,7 +321,11 @@ public final class PurgeCoordinator {
 
   /** Waits until the reachable members have done all that they can do. */
   private PurgeReport await(
-      SortedMap<Scope, Integer> counts, List<Zeroed> zeroed, long index, boolean onDisk)
+      SortedMap<Scope, Integer> counts,
+      List<Zeroed> zeroed,
+      SortedMap<String, String> searchFailures,
+      long index,
+      boolean onDisk)
       throws InterruptedException {
     long until = runtime.nanoTime() + COMPLETION_TIMEOUT.toNanos();
     while (true) {
@@ -348,7 +350,8 @@ public final class PurgeCoordinator {
             index,
             namesOf(all, done),
             namesOf(all, done.negate().and(Progress::reachable)),
-            namesOf(all, done.or(Progress::reachable).negate()));
+            namesOf(all, done.or(Progress::reachable).negate()),
+            failuresOfReachable(searchFailures));
       }
       runtime.sleep(POLL_INTERVAL);
     }

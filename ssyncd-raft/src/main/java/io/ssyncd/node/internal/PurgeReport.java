@@ -15,6 +15,8 @@ import java.util.SortedMap;
  * @param done the members, including this one, whose files no longer contain the purged records
  * @param open the reachable members that had not finished when the report was created
  * @param away the unreachable members, whose files contain the records until they reconnect
+ * @param unsearched why a reachable balancer could not be searched, by its name. Its unreplicated
+ *     entries may remain until the purge is repeated.
  */
 public record PurgeReport(
     SortedMap<Scope, Integer> purged,
@@ -22,7 +24,8 @@ public record PurgeReport(
     long index,
     List<String> done,
     List<String> open,
-    List<String> away) {
+    List<String> away,
+    SortedMap<String, String> unsearched) {
   public PurgeReport {
     zeroed = List.copyOf(zeroed);
     done = List.copyOf(done);
@@ -39,8 +42,11 @@ public record PurgeReport(
    */
   public record Zeroed(Scope table, boolean undeletableKey, List<String> withoutAdminSocket) {}
 
-  /** Returns whether every member has removed the purged records from its files. */
+  /**
+   * Returns whether every search succeeded, and every member has removed the purged records from
+   * its files.
+   */
   public boolean complete() {
-    return open.isEmpty() && away.isEmpty();
+    return open.isEmpty() && away.isEmpty() && unsearched.isEmpty();
   }
 }

@@ -91,7 +91,8 @@ public final class DeletionHandlers {
         parseRecordFilter(request, System.currentTimeMillis(), redactor);
     PurgeReport report = node.purge(filter, findPurgeCandidates(request, redactor), dryRun);
     String key = request.path("key").asText();
-    if (report.purged().isEmpty() && SearchTerm.looksLikeRedactedSessionKey(key)) {
+    boolean noMatch = report.purged().isEmpty() && report.unsearched().isEmpty();
+    if (noMatch && SearchTerm.looksLikeRedactedSessionKey(key)) {
       reply.sendError(
           ExitCode.NOT_FOUND,
           "no session has the name "
@@ -101,7 +102,7 @@ public final class DeletionHandlers {
       return;
     }
     String address = request.path("address").asText();
-    if (report.purged().isEmpty() && !address.isEmpty() && !SearchTerm.isIpOrMacAddress(address)) {
+    if (noMatch && !address.isEmpty() && !SearchTerm.isIpOrMacAddress(address)) {
       reply.sendError(
           ExitCode.USAGE,
           "no session matches, and the argument is not an IP address: "
@@ -128,6 +129,7 @@ public final class DeletionHandlers {
             FarmOrTableRecordCount.listOf(report.purged()),
             report.index(),
             new PurgeResponse.ErasureProgress(report.done(), report.open(), report.away()),
+            report.unsearched(),
             undeletableScopes.stream().map(Scope::toString).toList(),
             ZeroedTable.listOf(report),
             redactor.wereSecretKeysExcludedFromSearch()));
