@@ -11,8 +11,11 @@ import io.ssyncd.log.LogCluster;
 import io.ssyncd.log.LogCluster.Node;
 import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.LogWarning;
+import io.ssyncd.log.atomix.disk.AcknowledgedIndexFile;
 import io.ssyncd.log.atomix.disk.FreeSpace;
 import io.ssyncd.log.atomix.disk.SegmentFiles;
+import io.ssyncd.log.atomix.disk.VoteAndAckFiles;
+import io.ssyncd.log.atomix.disk.VoteLedger;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
 import io.ssyncd.log.internal.LogMember;
@@ -23,6 +26,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -326,6 +330,73 @@ class DiskSpaceTest {
     } finally {
       boolean unused = run("umount", "-l", volume.toString());
     }
+  }
+
+  /**
+   * A failed flush leaves pages that are clean in the cache, but missing on the disk. Erasing their
+   * blocks in the image has the same effect.
+   */
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void termVoteAndAcknowledgementReachTheDiskAfterARestart(boolean startsPaused) throws Exception {
+    mountExt4();
+    Path image = directory.resolve("ext4.img");
+    Path termFile = mountPoint.resolve(LogFiles.PREFIX + ".meta");
+    try (LogCluster cluster = cluster(8L * MIB).startAll()) {
+      assertLeadsAgain(cluster.node("m1"));
+      List.of("m1", "m2", "m3").forEach(cluster::kill);
+      if (startsPaused) {
+        assertThat(run("fallocate", "-l", "1G", mountPoint + "/filler")).isFalse();
+      }
+      assertThat(run("sync", "-f", mountPoint.toString())).isTrue();
+      byte[] term = Files.readAllBytes(termFile);
+      List<Object> promises = readVoteAndAcknowledgement();
+      eraseInImage(image, term);
+      for (String name : List.of(VoteLedger.FILE, AcknowledgedIndexFile.FILE)) {
+        byte[] slots = Files.readAllBytes(mountPoint.resolve(name));
+        eraseInImage(image, Arrays.copyOfRange(slots, 0, 512));
+        eraseInImage(image, Arrays.copyOfRange(slots, 4096, 4096 + 512));
+      }
+
+      Node alone = cluster.start("m1");
+      assertThat(alone.log().isPaused()).isEqualTo(startsPaused);
+      Files.deleteIfExists(mountPoint.resolve("filler"));
+      await().atMost(LogCluster.TIMEOUT).until(() -> !alone.log().isPaused());
+      cluster.kill("m1");
+      await().atMost(LogCluster.TIMEOUT).until(() -> run("umount", mountPoint.toString()));
+      assertThat(run("mount", "-o", "loop", image.toString(), mountPoint.toString())).isTrue();
+
+      assertThat(readVoteAndAcknowledgement()).isEqualTo(promises);
+      assertThat(termFile).hasBinaryContent(term);
+    }
+  }
+
+  private List<Object> readVoteAndAcknowledgement() throws LogRefusedException {
+    try (VoteAndAckFiles files = VoteAndAckFiles.open(mountPoint)) {
+      long term = files.votes().term();
+      assertThat(files.votes().votedFor(term)).isEqualTo("m1");
+      return List.of(term, files.acks().acknowledgedTerm(), files.acks().acknowledgedIndex());
+    }
+  }
+
+  /** Zeroes each block that starts with the given bytes. */
+  private static void eraseInImage(Path image, byte[] content) throws IOException {
+    int erased = 0;
+    byte[] chunk = new byte[MIB];
+    try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
+      for (long start = 0; start < file.length(); start += MIB) {
+        file.seek(start);
+        file.readFully(chunk);
+        for (int at = 0; at < MIB; at += 1024) {
+          if (Arrays.equals(chunk, at, at + content.length, content, 0, content.length)) {
+            file.seek(start + at);
+            file.write(new byte[content.length]);
+            erased++;
+          }
+        }
+      }
+    }
+    assertThat(erased).isPositive();
   }
 
   /** Also takes the blocks that only root may use. */

@@ -89,6 +89,13 @@ public final class AcknowledgedIndexFile implements AutoCloseable {
     }
   }
 
+  /** Writes the index again, for the reason given in {@link VoteLedger#rewrite}. */
+  public synchronized void rewrite() throws IOException {
+    if (term > 0 || index > 0) {
+      write(term, index, durable, /* sync= */ true);
+    }
+  }
+
   private void write(long newTerm, long newIndex, boolean isLogSynced, boolean sync)
       throws IOException {
     file.write(encode(newTerm, newIndex, isLogSynced), sync);

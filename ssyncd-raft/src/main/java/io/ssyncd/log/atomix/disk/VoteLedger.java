@@ -71,12 +71,25 @@ public final class VoteLedger implements AutoCloseable {
     if (inTerm <= term) {
       return false;
     }
-    byte[] record = encode(inTerm, forCandidate);
-    file.write(record, /* sync= */ true);
-    file.write(record, /* sync= */ true);
+    writeBothSlots(encode(inTerm, forCandidate));
     term = inTerm;
     candidate = forCandidate;
     return true;
+  }
+
+  /**
+   * Writes the vote again. After a crash or a failed sync, the vote that {@link #open} has read may
+   * be only in the page cache. Call this before the member grants that vote again.
+   */
+  public synchronized void rewrite() throws IOException {
+    if (term > 0) {
+      writeBothSlots(encode(term, candidate));
+    }
+  }
+
+  private void writeBothSlots(byte[] record) throws IOException {
+    file.write(record, /* sync= */ true);
+    file.write(record, /* sync= */ true);
   }
 
   private static byte[] encode(long term, String candidate) {

@@ -102,6 +102,14 @@ public final class ServerContext extends RaftContext {
       throw new IllegalStateException(e.getMessage(), e);
     }
     replaceMetaStore(members);
+    ChecksummedRaftConfigurationStore termStore = members;
+    writer.repairFiles(
+        () -> {
+          if (getTerm() > 0) {
+            termStore.writeTerm(getTerm());
+          }
+          votes.rewrite();
+        });
     this.reader = log.openReader(1);
     getCluster().getRemoteMemberStates().forEach(member -> member.resetState(getLog()));
     Path directory = storage.directory().toPath();

@@ -65,6 +65,10 @@ public final class AcknowledgedIndexRecorder implements LogSyncer.FsyncTarget {
     return disk == null ? Long.MAX_VALUE : syncedIndex;
   }
 
+  void rewriteStoredIndex() throws IOException {
+    acks.rewrite();
+  }
+
   /** Like {@link #durableIndex}, but as stored on disk, so it is known before the first sync. */
   long storedDurableIndex() {
     return disk == null ? Long.MAX_VALUE : acks.acknowledgedIndex();

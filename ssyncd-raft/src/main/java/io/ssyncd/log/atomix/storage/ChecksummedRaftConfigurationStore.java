@@ -57,10 +57,15 @@ public final class ChecksummedRaftConfigurationStore extends MetaStore {
   @Override
   public synchronized void storeTerm(long term) {
     try {
-      reserve.overwrite(() -> TermFile.write(termFile, term));
+      writeTerm(term);
     } catch (IOException e) {
       throw halt.halt("cannot write the Raft term to disk: " + e, e);
     }
+  }
+
+  /** Like {@link #storeTerm}, but leaves a failure to the caller. */
+  public synchronized void writeTerm(long term) throws IOException {
+    reserve.overwrite(() -> TermFile.write(termFile, term));
   }
 
   /** Atomix calls this at every change of leader, and would read its file without a checksum. */

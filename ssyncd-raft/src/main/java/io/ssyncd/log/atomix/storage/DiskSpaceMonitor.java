@@ -98,8 +98,8 @@ public final class DiskSpaceMonitor implements Runnable {
         + " are free.";
   }
 
-  /** Call it on the Raft thread when an append found no space, and left the log unchanged. */
-  void onAppendRefused(IOException failure) {
+  /** Call it on the Raft thread when a write has failed, and can safely be retried. */
+  void onWriteRefused(IOException failure) {
     writeFailure = failure.getMessage();
     pause(describeWriteFailure());
   }

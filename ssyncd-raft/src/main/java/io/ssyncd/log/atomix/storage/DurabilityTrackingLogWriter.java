@@ -83,24 +83,39 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     this.counters = guards.counters;
     this.space = guards.space;
     this.halt = guards.fatalErrorHandler;
-    if (space.isPaused()) {
-      space.beforeFirstResume(
-          () -> {
-            if (log.isOpen()) {
-              runAndHaltOnIoError(this::repairEndOfLog);
-            }
-          });
-    } else {
-      repairEndOfLog();
-    }
     readLastEntry();
   }
 
   /**
-   * Repairs the effects of a crash or a failed sync after the last acknowledged entry. This needs
-   * disk space, so a member that starts paused postpones it. Such a member neither appends nor
-   * syncs.
+   * Repairs the effects of a crash or a failed sync. Call once, before the member takes up a role.
+   * If the log is paused, or the repair fails and so pauses it, the repair runs when it resumes. A
+   * paused member neither votes, appends nor syncs.
+   *
+   * @param rewriteTermAndVote writes and syncs the stored term and vote again
    */
+  public void repairFiles(LogWriteOperation rewriteTermAndVote) {
+    LogWriteOperation repair =
+        () -> {
+          rewriteTermAndVote.run();
+          ledger.rewriteStoredIndex();
+          repairEndOfLog();
+        };
+    if (!space.isPaused()) {
+      try {
+        repair.run();
+        return;
+      } catch (IOException e) {
+        space.onWriteRefused(e);
+      }
+    }
+    space.beforeFirstResume(
+        () -> {
+          if (log.isOpen()) {
+            runAndHaltOnIoError(repair);
+          }
+        });
+  }
+
   private void repairEndOfLog() throws IOException {
     segments.rewriteAfter(ledger.storedDurableIndex());
     if (segments.eraseStaleBytes()) {
@@ -113,7 +128,8 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     observer = newObserver;
   }
 
-  interface LogWriteOperation {
+  /** A write to the files of the log. */
+  public interface LogWriteOperation {
     void run() throws IOException;
   }
 
@@ -122,7 +138,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
     try {
       step.run();
     } catch (DiskFullException e) {
-      space.onAppendRefused(e);
+      space.onWriteRefused(e);
       throw refusal();
     } catch (IOException e) {
       throw halt.halt("cannot write to the Raft log: " + e, e);
