@@ -265,6 +265,8 @@ public final class SegmentStore implements Closeable {
    * Writes the entries after the index again, with the headers of the segments that follow it.
    * After a failed sync, Linux can keep the lost pages in its cache and mark them as clean. They
    * then pass the checks at startup, but the next sync would succeed without writing them.
+   *
+   * @throws IOException also if Linux has evicted such a page since those checks
    */
   public void rewriteAfter(long index) throws IOException {
     for (Segment segment : segments.tailMap(segmentOf(index).firstIndex).values()) {
@@ -272,7 +274,8 @@ public final class SegmentStore implements Closeable {
       if (index >= last && index >= segment.firstIndex) {
         continue;
       }
-      int offset = index < segment.firstIndex ? 0 : offsetAfter(segment, index);
+      int start = index < segment.firstIndex ? 0 : offsetAfter(segment, index);
+      int offset = start;
       int end = segment.firstIndex == segments.lastKey() ? endOffset : offsetAfter(segment, last);
       while (offset < end) {
         int bytes = Math.min(PAGE_BYTES - offset % PAGE_BYTES, end - offset);
@@ -280,6 +283,10 @@ public final class SegmentStore implements Closeable {
         fillBuffer(segment, offset, bytes, bytes);
         reserve.writeFully(segment.channel, buffer.flip(), offset);
         offset += bytes;
+      }
+      // The pages are now dirty, so the next sync writes exactly what is verified here.
+      for (offset = Math.max(start, SegmentFile.HEADER_BYTES); offset < end; ) {
+        offset += SegmentFile.ENTRY_HEADER_BYTES + readPayload(segment, offset).limit();
       }
     }
   }

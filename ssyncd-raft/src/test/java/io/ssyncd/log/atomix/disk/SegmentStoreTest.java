@@ -2,6 +2,7 @@ package io.ssyncd.log.atomix.disk;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -102,6 +103,21 @@ class SegmentStoreTest {
         assertThat(store.read(1, new SegmentStore.Cursor())).isEqualTo(ByteBuffer.wrap(payload));
         assertThat(store.pathOf(1)).hasSize(SEGMENT_BYTES);
       }
+    }
+  }
+
+  /** Linux can evict the pages of a failed sync while a paused member postpones their rewrite. */
+  @Test
+  void rewriteRefusesAnEntryThatWasLostAfterTheStart() throws IOException {
+    try (SegmentStore store = open()) {
+      store.append(ByteBuffer.wrap(new byte[] {1}));
+      store.rewriteAfter(0);
+      try (RandomAccessFile file = new RandomAccessFile(store.pathOf(1).toFile(), "rw")) {
+        file.seek(SegmentFile.HEADER_BYTES + SegmentFile.ENTRY_HEADER_BYTES);
+        file.write(0);
+      }
+
+      assertThatThrownBy(() -> store.rewriteAfter(0)).hasMessageContaining("checksum");
     }
   }
 
