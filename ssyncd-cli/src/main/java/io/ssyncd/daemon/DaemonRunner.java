@@ -28,7 +28,6 @@ import io.ssyncd.log.atomix.AtomixLog;
 import io.ssyncd.log.atomix.base.AtomixTuning;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.io.ErrorText;
-import io.ssyncd.node.ClusterService;
 import io.ssyncd.node.NodeState;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
@@ -40,6 +39,7 @@ import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -55,7 +55,12 @@ import org.slf4j.LoggerFactory;
 final class DaemonRunner {
   private static final Logger log = LoggerFactory.getLogger(DaemonRunner.class);
   private static final long DRAIN_POLL_MILLIS = 50;
-  private static final Duration MIN_RESTART_INTERVAL = Duration.ofSeconds(10);
+  private static final Duration MIN_PAUSE = Duration.ofSeconds(2);
+  private static final Duration MAX_PAUSE = Duration.ofMinutes(1);
+
+  /** After a run of this length, the next pause is the shortest again. */
+  private static final Duration STABLE_RUN = Duration.ofMinutes(5);
+
   private static final Duration NFT_START_TIMEOUT = Duration.ofSeconds(10);
 
   private final FilePermissionMonitor files;
@@ -95,8 +100,9 @@ final class DaemonRunner {
    * Runs until a quit request, a termination signal or a fatal error.
    *
    * <p>A full disk normally only pauses the Raft log. It halts the member if even an overwrite or a
-   * flush fails, as on btrfs. The member then restarts at once, with a paused log. Only if it
-   * cannot start, or halts again soon, does the daemon wait for free space.
+   * flush fails, as on btrfs or a thin volume. The member then restarts at once, with a paused log,
+   * which writes nothing and so cannot fail again. Repeated failures lengthen that pause, and never
+   * delay the restart. The daemon waits for free space only if the member cannot start.
    *
    * @return the exit code
    * @throws LogRefusedException if the Raft log refuses to start
@@ -107,28 +113,32 @@ final class DaemonRunner {
     Runtime.getRuntime()
         .addShutdownHook(Threads.newThread("shutdown", () -> requestStopAndAwaitShutdown(stopped)));
     try (SystemdNotifier systemd = SystemdNotifier.start(System.getenv())) {
-      long nextRestartNanos = System.nanoTime();
+      String writeFailure = null;
+      Duration pause = MIN_PAUSE;
       do {
         FreeDiskSpaceWaiter disk = new FreeDiskSpaceWaiter(settings);
-        boolean full;
+        AtomixLog raft = createLog(settings);
+        if (writeFailure != null) {
+          raft.startPaused(writeFailure, pause);
+          pause = Collections.min(List.of(pause.multipliedBy(2), MAX_PAUSE));
+        }
+        long stableNanos = System.nanoTime() + STABLE_RUN.toNanos();
         try {
-          full = runMemberUntilStopped(disk, systemd);
-          if (full && System.nanoTime() - nextRestartNanos >= 0) {
-            nextRestartNanos = System.nanoTime() + MIN_RESTART_INTERVAL.toNanos();
-            continue;
+          writeFailure = runMemberUntilStopped(raft, disk, systemd);
+          if (writeFailure == null) {
+            break;
           }
         } catch (LogRefusedException e) {
-          full = disk.isFreeSpaceBelowConfiguredMinimum();
-          if (!full) {
+          if (!disk.isFreeSpaceBelowConfiguredMinimum()) {
             throw e;
           }
+          systemd.setStatusSupplier(
+              () -> SystemdNotifier.DaemonStatusReport.running(disk.waitingForSpaceMessage()));
+          disk.awaitFreeSpace(exitCode);
         }
-        if (!full) {
-          break;
+        if (System.nanoTime() - stableNanos >= 0) {
+          pause = MIN_PAUSE;
         }
-        systemd.setStatusSupplier(
-            () -> SystemdNotifier.DaemonStatusReport.running(disk.waitingForSpaceMessage()));
-        disk.awaitFreeSpace(exitCode);
       } while (!exitCode.isDone());
       return exitCode.getNow(ExitCode.INTERNAL);
     } finally {
@@ -137,10 +147,11 @@ final class DaemonRunner {
   }
 
   /**
-   * Starts this cluster member and blocks until it stops. Returns true if it stopped with an error
-   * while free disk space was low, which suggests that a full disk was the cause.
+   * Starts this cluster member and blocks until it stops. Returns the reason if a failed write has
+   * halted it, and null if the daemon must exit.
    */
-  private boolean runMemberUntilStopped(FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
+  private @Nullable String runMemberUntilStopped(
+      AtomixLog raft, FreeDiskSpaceWaiter disk, SystemdNotifier systemd)
       throws IOException, LogRefusedException, InterruptedException {
     Process markerProcess = null;
     ConfigurationMonitor configuration = new ConfigurationMonitor(files.configFile(), settings);
@@ -150,7 +161,9 @@ final class DaemonRunner {
     try (configuration;
         HookRunner hooks = startHooks();
         OptionalServices optionalServices = new OptionalServices(settings, hooks);
-        SyncNode node = createNode(settings, optionalServices.clusterServices());
+        SyncNode node =
+            new SyncNode(
+                settings.node(), raft, settings.kinds(), optionalServices.clusterServices());
         LegacyCompatibilityServices legacy = new LegacyCompatibilityServices(settings, node);
         ControlSockets control = openControlSockets(node, legacy, optionalServices, reload)) {
       node.onChange(hooks);
@@ -209,8 +222,8 @@ final class DaemonRunner {
       Object unused = stopping.get();
       // Check the free disk space before the member is closed. Space may be freed during the
       // shutdown, which would hide that a full disk caused the stop.
-      boolean low = disk.isFreeSpaceTooLowToRestart();
-      if (exitCode.isDone() || !low) {
+      String writeFailure = exitCode.isDone() ? null : findWriteFailure(raft, disk, halted.join());
+      if (writeFailure == null) {
         systemd.notifyStopping();
       }
       if (exitCode.isDone()) {
@@ -221,7 +234,7 @@ final class DaemonRunner {
       if (!exitCode.isDone()) {
         log.error("Member {} stopped because of an error: {}", name, halted.join());
       }
-      return !exitCode.isDone() && low;
+      return writeFailure;
     } catch (ExecutionException e) {
       throw new IllegalStateException(e.getCause());
     } finally {
@@ -229,6 +242,17 @@ final class DaemonRunner {
         markerProcess.destroy();
       }
     }
+  }
+
+  /**
+   * Any other halt on a nearly full disk also counts as a failed write, unless the log was paused.
+   * Such a halt would recur at each restart.
+   */
+  private static @Nullable String findWriteFailure(
+      AtomixLog raft, FreeDiskSpaceWaiter disk, String haltReason) {
+    return raft.writeFailure() != null || (!raft.isPaused() && disk.isFreeSpaceTooLowToRestart())
+        ? haltReason
+        : null;
   }
 
   /**
@@ -423,13 +447,8 @@ final class DaemonRunner {
    *
    * @param services additional replicated services, such as file sets
    */
-  private static SyncNode createNode(Settings settings, List<ClusterService> services) {
-    return new SyncNode(
-        settings.node(),
-        new AtomixLog(
-            settings.node().log(),
-            AtomixTuning.defaults().withMinFreeBytes(settings.minFreeBytes())),
-        settings.kinds(),
-        services);
+  private static AtomixLog createLog(Settings settings) {
+    return new AtomixLog(
+        settings.node().log(), AtomixTuning.defaults().withMinFreeBytes(settings.minFreeBytes()));
   }
 }

@@ -19,6 +19,7 @@ import io.ssyncd.log.atomix.net.NetworkFaultInjector;
 import io.ssyncd.log.atomix.peers.RaftPeer;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.MemberListChange;
+import io.ssyncd.log.atomix.storage.DiskSpaceMonitor.InitialPause;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.atomix.storage.SegmentFileSyncer;
@@ -61,6 +62,7 @@ public final class AtomixLog implements ReplicatedLog {
   private final AtomicBoolean startCalled = new AtomicBoolean();
   private volatile @Nullable LocalRaftMember localMember;
   private volatile @Nullable InitialState backup;
+  private volatile @Nullable InitialPause initialPause;
   private volatile byte[] statusMessage = new byte[0];
   private volatile Comparator<LogMember> successorRanking = LeadershipTransfer.BY_NAME;
   private volatile @Nullable Questions requestHandler;
@@ -122,6 +124,25 @@ public final class AtomixLog implements ReplicatedLog {
     backup = state;
   }
 
+  /**
+   * Makes {@link #start} pause the log, which then writes nothing until its disk works again.
+   *
+   * @hidden
+   */
+  public void startPaused(String writeFailure, Duration minimum) {
+    initialPause = new InitialPause(writeFailure, minimum);
+  }
+
+  /**
+   * Returns the reason for the halt if a write or a sync has failed, and otherwise null.
+   *
+   * @hidden
+   */
+  public @Nullable String writeFailure() {
+    LocalRaftMember member = localMember;
+    return member == null ? null : member.writeFailure();
+  }
+
   @Override
   public Optional<String> identity() {
     return Optional.ofNullable(localMember)
@@ -162,7 +183,7 @@ public final class AtomixLog implements ReplicatedLog {
     if (!startCalled.compareAndSet(false, true)) {
       throw new IllegalStateException("the Raft log was already started");
     }
-    LocalRaftMember member = opener.open(machine, listener, backup);
+    LocalRaftMember member = opener.open(machine, listener, backup, initialPause);
     member.peers.setLocalStatusMessage(statusMessage);
     member.successorRanking = successorRanking;
     member.raftServer.catchUp.setSnapshotCheck(snapshotCheck);

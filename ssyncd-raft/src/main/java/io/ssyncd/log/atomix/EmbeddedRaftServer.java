@@ -355,12 +355,15 @@ final class EmbeddedRaftServer {
   }
 
   private void storeAcknowledgedIndexIfFsyncIsDisabled() {
+    if (guards.space().isPaused()) {
+      return;
+    }
     try {
       guards.ackRecorder().storeAcknowledgedIndexIfFsyncIsDisabled();
     } catch (IOException e) {
       throw guards
           .fatalErrorHandler()
-          .halt("cannot record the last acknowledged log entry on disk: " + e, e);
+          .haltForFailedWrite("cannot record the last acknowledged log entry on disk: " + e, e);
     }
   }
 

@@ -32,6 +32,7 @@ import io.ssyncd.log.atomix.peers.RaftPeerProber;
 import io.ssyncd.log.atomix.roster.ClusterIdentity;
 import io.ssyncd.log.atomix.roster.Membership;
 import io.ssyncd.log.atomix.server.LogListenerNotifier;
+import io.ssyncd.log.atomix.storage.DiskSpaceMonitor.InitialPause;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogSyncer;
 import io.ssyncd.log.concurrent.Threads;
@@ -119,7 +120,8 @@ final class LocalRaftMember {
       LogEndTracker logEnd,
       StateMachine machine,
       LogListener listener,
-      @Nullable InitialState backup) {
+      @Nullable InitialState backup,
+      @Nullable InitialPause pause) {
     this.config = config;
     this.tuning = tuning;
     this.transport = transport;
@@ -146,6 +148,9 @@ final class LocalRaftMember {
     FatalErrorHandler halt = new FatalErrorHandler(this::onHalt);
     FreeSpace space = new FreeSpace(config.directory(), tuning.minFreeBytes(), config.audience());
     logDisk = new LogDisk(this, space, disk, ledgers, logEnd, syncThread, halt);
+    if (pause != null) {
+      logDisk.space.startPaused(pause);
+    }
     proposals =
         new ProposalPath(this, machine, proposalThread, halt, () -> lastView.leader() != null);
     raftServer =
@@ -282,6 +287,10 @@ final class LocalRaftMember {
 
   boolean isPaused() {
     return logDisk.space.isPaused();
+  }
+
+  @Nullable String writeFailure() {
+    return logDisk.writes.fatalErrorHandler().writeFailure();
   }
 
   boolean isStopped() {

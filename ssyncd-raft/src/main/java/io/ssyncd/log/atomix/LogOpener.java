@@ -17,6 +17,7 @@ import io.ssyncd.log.atomix.net.TransportIdentity;
 import io.ssyncd.log.atomix.net.TransportIdentity.MemberEndpoint;
 import io.ssyncd.log.atomix.roster.MemberList;
 import io.ssyncd.log.atomix.storage.BackupInstaller;
+import io.ssyncd.log.atomix.storage.DiskSpaceMonitor.InitialPause;
 import io.ssyncd.log.atomix.storage.LogEndTracker;
 import io.ssyncd.log.atomix.storage.LogFiles;
 import io.ssyncd.log.atomix.storage.LogSyncer;
@@ -103,10 +104,15 @@ final class LogOpener {
    * Creates the local member, and does not start it.
    *
    * @param backup the state to restore, if any
+   * @param pause null unless the member must start paused even if its disk reports free space
    * @throws LogRefusedException if the directory, the free disk space, the address or the JVM
    *     prevents the start
    */
-  LocalRaftMember open(StateMachine machine, LogListener listener, @Nullable InitialState backup)
+  LocalRaftMember open(
+      StateMachine machine,
+      LogListener listener,
+      @Nullable InitialState backup,
+      @Nullable InitialPause pause)
       throws LogRefusedException {
     checkBeforeStart();
     if (backup == null) {
@@ -132,7 +138,8 @@ final class LogOpener {
           new LogEndTracker(ledgers.acks().acknowledgedTerm(), last),
           machine,
           listener,
-          backup);
+          backup,
+          pause);
     } catch (LogRefusedException | RuntimeException e) {
       ledgers.close();
       throw e;
@@ -204,7 +211,8 @@ final class LogOpener {
       LogEndTracker logEndTracker,
       StateMachine machine,
       LogListener listener,
-      @Nullable InitialState backup)
+      @Nullable InitialState backup,
+      @Nullable InitialPause pause)
       throws LogRefusedException {
     Transport transport = startTransport();
     try {
@@ -217,7 +225,8 @@ final class LogOpener {
           logEndTracker,
           machine,
           listener,
-          backup);
+          backup,
+          pause);
     } catch (RuntimeException e) {
       transport.stop(STOP_TIMEOUT);
       throw new LogRefusedException(

@@ -1,6 +1,7 @@
 package io.ssyncd.log.space;
 
 import java.io.File;
+import java.io.FileOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.ClosedChannelException;
@@ -149,15 +150,23 @@ public record DiskReserve(Path logDirectory) {
    */
   public void makeRoom(int bytes) throws IOException {
     if (count() > 0) {
-      writeTrialFile(bytes);
+      writeTrialFile(bytes, /* sync= */ false);
     }
   }
 
   /** Proves that a new file of this size fits, by writing and deleting one. */
-  public void writeTrialFile(int bytes) throws IOException {
+  public void writeTrialFile(int bytes, boolean sync) throws IOException {
     Path trial = logDirectory.resolve("trial");
     try {
-      write(() -> Files.write(trial, new byte[bytes]));
+      overwrite(
+          () -> {
+            try (FileOutputStream out = new FileOutputStream(trial.toFile())) {
+              out.write(new byte[bytes]);
+              if (sync) {
+                out.getFD().sync();
+              }
+            }
+          });
     } finally {
       Files.deleteIfExists(trial);
     }

@@ -83,6 +83,7 @@ class MemberShutdownTest {
                 ledgers.acks().acknowledgedTerm(), files.verifyAndRecoverLog(ledgers)),
             new RecordingMachine(),
             new RecordingListener(),
+            null,
             null);
     member.start();
 

@@ -8,6 +8,7 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.system.ShowsLogsOnFailure;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.DaemonCluster;
+import io.ssyncd.testkit.ExternalCommand;
 import io.ssyncd.testkit.HaproxyCluster;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.NetworkNamespace;
@@ -17,11 +18,13 @@ import io.ssyncd.testkit.release.ControlSocketRequests;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.awaitility.Awaitility;
@@ -79,6 +82,14 @@ class FullDiskBalancersTest {
   }
 
   private TestClusterMember start(String sections, String setting) throws IOException {
+    create(sections, setting);
+    for (TestClusterMember member : members) {
+      disks.put(member, new TmpfsDisk(member.dataDirectory(), 1L << 30));
+    }
+    return cluster.start();
+  }
+
+  private void create(String sections, String setting) throws IOException {
     cluster =
         new HaproxyCluster(
             ClusterSpec.inDirectory(dir)
@@ -87,10 +98,72 @@ class FullDiskBalancersTest {
                 .addConfigLine(setting),
             sections);
     members = cluster.daemons().members();
-    for (TestClusterMember member : members) {
-      disks.put(member, new TmpfsDisk(member.dataDirectory(), 1L << 30));
+  }
+
+  /** A thin volume whose pool is full reports free space, and fails only the flushes. */
+  @Test
+  void balancerServesHoweverOftenItsFlushesFail() throws Exception {
+    create(RATES + BANS + STICKY, "haproxy { mode = active-active, summed-tables = [rates] }");
+    TestClusterMember thin = members.get(0);
+    Path volume = Files.createDirectories(thin.dataDirectory());
+    Path image = dir.resolve("pool/thin.img");
+    TmpfsDisk pool = new TmpfsDisk(dir.resolve("pool"), 1L << 30);
+    disks.put(thin, pool);
+    // Without a journal, a failed write does not turn the file system read-only.
+    String mount =
+        "mkfs.ext4 -q -b 4096 -O ^has_journal $0 768M && mount -o loop,errors=continue $0 $1";
+    assumeTrue(
+        shell(mount, image, volume),
+        "NOT TESTED: a failed flush, because no loop device can be mounted");
+    try {
+      Files.delete(volume.resolve("lost+found"));
+      List<String> servers = populate(cluster.start());
+      for (int round = 1; round <= 2; round++) {
+        // The log's preallocated blocks return to the pool, so that the next flushes need new ones.
+        assertThat(
+                shell("fsfreeze -f $1 && fallocate --dig-holes $0; fsfreeze -u $1", image, volume))
+            .isTrue();
+        pool.useUpAllFreeSpace();
+        commitUntilHalt(thin, round);
+        awaitPause(thin);
+
+        assertRefilled(thin, servers);
+        assertCountersAreSummed("round-" + round);
+        HaproxyProcess source = cluster.haproxy(thin);
+        String ban = "table bans key round-" + round;
+        assertThat(source.command("set " + ban + " data.gpt0 1")).isBlank();
+        for (HaproxyProcess haproxy : cluster.proxies()) {
+          eventually(() -> assertThat(haproxy.command("show " + ban)).contains("gpt0=1"));
+        }
+        assertThat(thin.hasWarning("disk-full")).isTrue();
+
+        pool.restoreFreeSpace();
+        cluster.awaitHealthy();
+        eventually(
+            () -> assertThat(committed(thin, "bans")).isEqualTo(committed(members.get(1), "bans")));
+      }
+    } finally {
+      assertThat(shell("umount --lazy $1", image, volume)).isTrue();
     }
-    return cluster.start();
+  }
+
+  private void commitUntilHalt(TestClusterMember member, int halts) {
+    Pattern halt = Pattern.compile("The Raft log is halting");
+    AtomicInteger tag = new AtomicInteger();
+    eventually(
+        () -> {
+          for (int i = 0; i < 20; i++) {
+            String ban = "set table bans key load-" + i + " data.gpt0 " + tag.incrementAndGet();
+            assertThat(cluster.haproxy(members.get(1)).command(ban)).isBlank();
+          }
+          assertThat(halt.matcher(member.readDaemonLog()).results()).hasSize(halts);
+        });
+  }
+
+  private static boolean shell(String script, Path image, Path volume) {
+    return ExternalCommand.run(List.of("sh", "-c", script, image.toString(), volume.toString()))
+            .exitCode()
+        == 0;
   }
 
   @Test

@@ -20,6 +20,7 @@ public final class FatalErrorHandler {
 
   private final AtomicReference<@Nullable String> reason = new AtomicReference<>();
   private final Consumer<String> onHalt;
+  private volatile @Nullable String writeFailure;
 
   /**
    * @param onHalt called once, on a dedicated thread, with a description of the first fatal error
@@ -58,7 +59,22 @@ public final class FatalErrorHandler {
    * @return the error that the caller must throw
    */
   public HaltedError halt(String message, Throwable cause) {
+    return halt(message, cause, /* failedWrite= */ false);
+  }
+
+  /** Like {@link #halt}, for a failed write or sync. The stored state can still be served. */
+  public HaltedError haltForFailedWrite(String message, Throwable cause) {
+    return halt(message, cause, /* failedWrite= */ true);
+  }
+
+  /** Returns the reason for the halt if it was a failed write or sync, and otherwise null. */
+  public @Nullable String writeFailure() {
+    return writeFailure;
+  }
+
+  private HaltedError halt(String message, Throwable cause, boolean failedWrite) {
     if (reason.compareAndSet(null, message)) {
+      writeFailure = failedWrite ? message : null;
       log.error("The Raft log is halting: {}", message, cause);
       Threads.startDaemon("ssyncd-log-halt", () -> onHalt.accept(message));
     }

@@ -330,7 +330,7 @@ public final class ServerContext extends RaftContext {
         throw halt.halt(reason, new IllegalStateException(reason));
       }
     } catch (IOException e) {
-      throw halt.halt("cannot write this member's vote to disk: " + e, e);
+      throw halt.haltForFailedWrite("cannot write this member's vote to disk: " + e, e);
     }
     // Atomix throws for a candidate that was added while this member was down.
     if (getCluster().getMember(candidate) != null) {

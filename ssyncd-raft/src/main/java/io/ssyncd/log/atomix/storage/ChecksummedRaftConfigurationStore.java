@@ -59,7 +59,7 @@ public final class ChecksummedRaftConfigurationStore extends MetaStore {
     try {
       writeTerm(term);
     } catch (IOException e) {
-      throw halt.halt("cannot write the Raft term to disk: " + e, e);
+      throw halt.haltForFailedWrite("cannot write the Raft term to disk: " + e, e);
     }
   }
 

@@ -148,7 +148,7 @@ public final class CommittedStateRecovery implements DurabilityTrackingLogWriter
         file.write(content);
       }
     } catch (IOException e) {
-      throw halt.halt("cannot write the commit index to disk: " + e, e);
+      throw halt.haltForFailedWrite("cannot write the commit index to disk: " + e, e);
     }
   }
 

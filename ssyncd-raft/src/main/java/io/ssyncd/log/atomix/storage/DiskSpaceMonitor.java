@@ -6,6 +6,7 @@ import io.ssyncd.log.atomix.disk.FreeSpace.FreeSpaceLevel;
 import io.ssyncd.log.concurrent.Threads;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -22,7 +23,8 @@ import org.slf4j.LoggerFactory;
  * moment. Its replica, its probes and the direct requests between members keep working.
  *
  * <p>The log pauses when a periodic check finds less than the minimum, or when an append finds no
- * space first. The pause begins and ends only on the Raft thread, or before that thread runs.
+ * space first. A member that restarts after a failed write starts paused. The pause begins and ends
+ * only on the Raft thread, or before that thread runs.
  */
 public final class DiskSpaceMonitor implements Runnable {
   private static final Logger log = LoggerFactory.getLogger(DiskSpaceMonitor.class);
@@ -37,6 +39,7 @@ public final class DiskSpaceMonitor implements Runnable {
   private volatile Runnable updateRole = () -> {};
   private volatile Runnable postponedRepair = () -> {};
   private volatile @Nullable String lowSpaceWarning;
+  private volatile long earliestResumeNanos = System.nanoTime();
 
   /** Describes the disk while the log is paused, and is null otherwise. */
   private volatile @Nullable String pauseCause;
@@ -57,6 +60,20 @@ public final class DiskSpaceMonitor implements Runnable {
     if (now != null && now.level() == FreeSpaceLevel.BELOW_MINIMUM) {
       pause(space.describeFreeAndRequiredSpace(now.freeBytes()));
     }
+  }
+
+  /**
+   * The pause with which a member restarts after a failed write.
+   *
+   * @param minimum limits the rate of restarts if the disk accepts a trial file but not the log
+   */
+  public record InitialPause(String writeFailure, Duration minimum) {}
+
+  /** Call before the log's files are opened. */
+  public void startPaused(InitialPause initial) {
+    writeFailure = initial.writeFailure();
+    earliestResumeNanos = System.nanoTime() + initial.minimum().toNanos();
+    pause(describeWriteFailure());
   }
 
   /**
@@ -95,7 +112,7 @@ public final class DiskSpaceMonitor implements Runnable {
         + ". This member neither votes nor stores changes, but keeps serving from its replica. It"
         + " resumes automatically when "
         + space.describeResumeBytes()
-        + " are free.";
+        + (writeFailure == null ? " are free." : " are free and the disk accepts writes.");
   }
 
   /** Call it on the Raft thread when a write has failed, and can safely be retried. */
@@ -153,7 +170,7 @@ public final class DiskSpaceMonitor implements Runnable {
       }
     } else if (now.freeBytes() < space.resumeBytes()) {
       updateCause(description);
-    } else if (isWritable()) {
+    } else if (System.nanoTime() - earliestResumeNanos >= 0 && isWritable()) {
       raftThread.execute(this::resume);
     } else {
       updateCause(describeWriteFailure());
@@ -179,10 +196,13 @@ public final class DiskSpaceMonitor implements Runnable {
     }
   }
 
-  /** The reported free space ignores quotas and inodes, so only a write proves that it exists. */
+  /**
+   * The reported free space ignores quotas, inodes and thin volumes, so only a synced write proves
+   * that it exists.
+   */
   private boolean isWritable() {
     try {
-      new DiskReserve(space.directory()).writeTrialFile(TRIAL_BYTES);
+      new DiskReserve(space.directory()).writeTrialFile(TRIAL_BYTES, /* sync= */ true);
       return true;
     } catch (IOException e) {
       writeFailure = e.getMessage();

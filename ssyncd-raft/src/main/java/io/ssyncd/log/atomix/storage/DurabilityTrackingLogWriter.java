@@ -141,7 +141,7 @@ public final class DurabilityTrackingLogWriter extends RaftLogWriter {
       space.onWriteRefused(e);
       throw refusal();
     } catch (IOException e) {
-      throw halt.halt("cannot write to the Raft log: " + e, e);
+      throw halt.haltForFailedWrite("cannot write to the Raft log: " + e, e);
     }
   }
 

@@ -147,7 +147,7 @@ public final class LogSyncer {
     } catch (IOException | RuntimeException e) {
       // Do not retry a failed fsync: the disk's content is unknown, and a second fsync could
       // falsely report success.
-      return halt.halt("cannot sync the Raft log to disk: " + e, e);
+      return halt.haltForFailedWrite("cannot sync the Raft log to disk: " + e, e);
     }
   }
 }

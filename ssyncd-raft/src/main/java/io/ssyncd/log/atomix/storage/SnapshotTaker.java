@@ -15,6 +15,7 @@ import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.internal.SnapshotGate;
 import io.ssyncd.log.space.DiskReserve;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -451,7 +452,7 @@ public final class SnapshotTaker {
           });
       return true;
     } catch (IOException e) {
-      throw halt.halt(failure + ": " + e, e);
+      throw halt.haltForFailedWrite(failure + ": " + e, e);
     }
   }
 
@@ -503,7 +504,9 @@ public final class SnapshotTaker {
                   tick(System.nanoTime());
                 },
                 context.getThreadContext());
-          } catch (IOException | RuntimeException | Error e) {
+          } catch (IOException | UncheckedIOException e) {
+            FatalErrorHandler.HaltedError unused = halt.haltForFailedWrite(failure + ": " + e, e);
+          } catch (RuntimeException | Error e) {
             FatalErrorHandler.HaltedError unused = halt.halt(failure + ": " + e, e);
           }
         },
