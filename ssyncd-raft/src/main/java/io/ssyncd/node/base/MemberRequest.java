@@ -1,6 +1,7 @@
 package io.ssyncd.node.base;
 
 import io.ssyncd.log.entry.EntryCodec;
+import java.util.List;
 
 /**
  * The requests that members send each other outside the Raft log, with {@link
@@ -36,6 +37,8 @@ public enum MemberRequest {
   /** Goes to a cluster service. The tag is the service's code, from 128 to 255. */
   CALL_SERVICE(EntryCodec.FIRST_SERVICE);
 
+  private static final List<MemberRequest> ALL = List.of(values());
+
   private final int tag;
 
   MemberRequest(int tag) {
@@ -49,7 +52,7 @@ public enum MemberRequest {
   /** Returns the type of a request, or {@link #COMPARE_REPLICAS} if the request is unknown. */
   public static MemberRequest of(byte[] request) {
     int tag = request.length == 0 ? 0 : Math.min(request[0] & 0xFF, CALL_SERVICE.tag);
-    for (MemberRequest type : values()) {
+    for (MemberRequest type : ALL) {
       if (type.tag == tag && type.allowsLength(request.length)) {
         return type;
       }

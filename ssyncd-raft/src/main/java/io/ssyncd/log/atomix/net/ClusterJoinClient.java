@@ -14,6 +14,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
@@ -100,7 +101,7 @@ public final class ClusterJoinClient {
     if (length < 0 || length > TransportFrame.MAX_BYTES) {
       throw new IOException("the peer's response has an invalid length of " + length + " bytes");
     }
-    TransportFrame frame = TransportFrame.decode(Unpooled.wrappedBuffer(in.readNBytes(length)));
+    TransportFrame frame = TransportFrame.decode(ByteBuffer.wrap(in.readNBytes(length)));
     if (frame.frameType() != TransportFrame.RESPONSE) {
       throw new IOException(
           "the peer could not handle the join request: "

@@ -1,7 +1,9 @@
 package io.ssyncd.log.atomix.net;
 
 import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.Unpooled;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
 import io.netty.channel.ChannelOutboundInvoker;
@@ -14,6 +16,7 @@ import java.nio.channels.SocketChannel;
 import java.util.List;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLEngineResult;
 import javax.net.ssl.SSLException;
@@ -44,6 +47,9 @@ final class FrameChannel extends NioSocketChannel {
 
   private @Nullable ByteBuffer tlsRecord;
 
+  /** Replaces the pipeline for all input once it is set. Confined to the network thread. */
+  private @Nullable FrameReader reader;
+
   /** Accepts connections as {@link FrameChannel}s. */
   static final class Listener extends NioServerSocketChannel {
     @Override
@@ -61,6 +67,7 @@ final class FrameChannel extends NioSocketChannel {
 
   private FrameChannel(Channel parent, SocketChannel socket) {
     super(parent, socket);
+    config().setRecvByteBufAllocator(new ReceiveBuffers());
   }
 
   /**
@@ -87,6 +94,43 @@ final class FrameChannel extends NioSocketChannel {
     } catch (IOException | RejectedExecutionException e) {
       log.debug("Cannot send to {}, so the connection is being closed.", remoteAddress(), e);
       NettyChannels.close(this);
+    }
+  }
+
+  /**
+   * Passes all further input to the handler. Call on the network thread, at a point at which the
+   * peer waits for a response, so that the pipeline holds no part of a frame.
+   */
+  void readFrames(Consumer<TransportFrame> handler) {
+    SslHandler tls = pipeline().get(SslHandler.class);
+    reader = new FrameReader(tls == null ? null : tls.engine(), this::flushTls, handler);
+  }
+
+  private void flushTls() {
+    synchronized (sendLock) {
+      flush();
+    }
+  }
+
+  @Override
+  protected int doReadBytes(ByteBuf buffer) throws Exception {
+    if (reader == null) {
+      return super.doReadBytes(buffer);
+    }
+    return reader.read(javaChannel()) ? 0 : -1;
+  }
+
+  /** Allocates no buffer that the {@link #reader} would leave unused. */
+  private final class ReceiveBuffers extends AdaptiveRecvByteBufAllocator {
+    @Override
+    @SuppressWarnings("deprecation") // Netty's own signature has the deprecated type.
+    public Handle newHandle() {
+      return new DelegatingHandle(super.newHandle()) {
+        @Override
+        public ByteBuf allocate(ByteBufAllocator allocator) {
+          return reader == null ? super.allocate(allocator) : Unpooled.EMPTY_BUFFER;
+        }
+      };
     }
   }
 

@@ -176,7 +176,7 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
     } else if (peer == null) {
       handleHandshake(context, HandshakeRequest.decode(in));
     } else {
-      onRequestFrame(context, peer, TransportFrame.decode(in));
+      throw new IllegalArgumentException("the peer did not wait for the response to its handshake");
     }
   }
 
@@ -213,7 +213,8 @@ final class InboundConnection extends SimpleChannelInboundHandler<ByteBuf> {
       NettyChannels.close(older);
     }
     peerName = handshake.from();
-    context.pipeline().replace("split", "frames", TransportFrame.newFrameDecoder());
+    ((FrameChannel) context.channel())
+        .readFrames(frame -> onRequestFrame(context, handshake.from(), frame));
     var unused = context.writeAndFlush(HandshakeResponse.OK.encode(context.alloc()));
   }
 

@@ -22,7 +22,7 @@ final class JoinRequestHandler extends SimpleChannelInboundHandler<ByteBuf> {
 
   @Override
   protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
-    TransportFrame frame = TransportFrame.decode(in);
+    TransportFrame frame = TransportFrame.decode(in.nioBuffer());
     if (requestReceived
         || frame.frameType() != TransportFrame.REQUEST
         || !frame.subject().equals(JoinService.SUBJECT)

@@ -558,7 +558,7 @@ final class OutboundConnection {
   private final class ResponseHandler extends SimpleChannelInboundHandler<ByteBuf> {
     @Override
     protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
-      TransportFrame frame = TransportFrame.decode(in);
+      TransportFrame frame = TransportFrame.decode(in.nioBuffer());
       long delay = partitionFilter.simulatedMessageDelayMillis(peerName, identity.self());
       if (delay == 0) {
         onFrame(frame);

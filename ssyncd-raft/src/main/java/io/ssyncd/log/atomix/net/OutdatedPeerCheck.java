@@ -66,7 +66,7 @@ final class OutdatedPeerCheck extends SimpleChannelInboundHandler<ByteBuf> {
 
   @Override
   protected void channelRead0(ChannelHandlerContext context, ByteBuf in) {
-    TransportFrame response = TransportFrame.decode(in);
+    TransportFrame response = TransportFrame.decode(in.nioBuffer());
     boolean served = response.frameType() != TransportFrame.NO_HANDLER;
     if (done) {
       return;

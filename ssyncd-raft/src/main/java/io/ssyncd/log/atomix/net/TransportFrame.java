@@ -88,20 +88,30 @@ record TransportFrame(byte frameType, long id, String subject, byte[] payload) {
    *
    * @throws IllegalArgumentException if the frame is malformed
    */
-  static TransportFrame decode(ByteBuf in) {
-    if (in.readableBytes() < HEADER_BYTES) {
+  static TransportFrame decode(ByteBuffer in) {
+    if (in.remaining() < HEADER_BYTES) {
       throw new IllegalArgumentException(
-          "the network frame has an invalid length of " + in.readableBytes() + " bytes");
+          "the network frame has an invalid length of " + in.remaining() + " bytes");
     }
-    byte kind = in.readByte();
+    byte kind = in.get();
     if (kind < REQUEST || kind > FAILED) {
       throw new IllegalArgumentException("the network frame has the unknown type " + kind);
     }
-    long id = in.readLong();
-    String subject = kind == REQUEST ? HandshakeRequest.readText(in) : "";
-    byte[] payload = new byte[in.readableBytes()];
-    in.readBytes(payload);
+    long id = in.getLong();
+    String subject = kind == REQUEST ? readSubject(in) : "";
+    byte[] payload = new byte[in.remaining()];
+    in.get(payload);
     return new TransportFrame(kind, id, subject, payload);
+  }
+
+  private static String readSubject(ByteBuffer in) {
+    int length = in.hasRemaining() ? Byte.toUnsignedInt(in.get()) : 1;
+    if (length > in.remaining()) {
+      throw new IllegalArgumentException("the network frame is truncated within its subject");
+    }
+    byte[] text = new byte[length];
+    in.get(text);
+    return new String(text, StandardCharsets.UTF_8);
   }
 
   /** Returns a handler that splits a byte stream into frames, and strips their length fields. */

@@ -2,15 +2,21 @@ package io.ssyncd.log.atomix.net;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.netty.channel.Channel;
+import io.netty.handler.ssl.SslHandler;
 import io.ssyncd.log.Audience;
 import io.ssyncd.log.tls.TestCertificates;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import javax.net.ssl.SSLEngine;
+import org.apache.commons.lang3.reflect.FieldUtils;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
@@ -51,6 +57,26 @@ class FrameChannelTest {
       responses.forEach(CompletableFuture::join);
 
       assertThat(received).hasSize(beforeRefusal + 100).isSorted().doesNotHaveDuplicates();
+      assertThat(sender.counters().connects.sum()).isEqualTo(1);
+    }
+  }
+
+  @Test
+  void requestsContinueAfterThePeerHasUpdatedItsTlsKeys() throws Exception {
+    try (echoes) {
+      Transport sender = start("a", /* tls= */ true);
+      start("b", /* tls= */ true);
+      assertThat(EchoTransports.echo(sender, "b")).isEqualTo("hi");
+      Object connection = ((Map<?, ?>) FieldUtils.readField(sender, "outgoing", true)).get("b");
+      Channel channel = (Channel) FieldUtils.readField(connection, "channel", true);
+      SSLEngine engine = channel.pipeline().get(SslHandler.class).engine();
+
+      for (int i = 0; i < 3; i++) {
+        // In TLS 1.3, this makes both sides update their keys.
+        engine.beginHandshake();
+        assertThat(EchoTransports.echo(sender, "b")).isEqualTo("hi");
+      }
+
       assertThat(sender.counters().connects.sum()).isEqualTo(1);
     }
   }

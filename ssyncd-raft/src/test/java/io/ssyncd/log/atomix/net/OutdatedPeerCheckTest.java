@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -129,7 +130,7 @@ class OutdatedPeerCheckTest {
             .write(ByteBufUtil.getBytes(new HandshakeResponse(0, "", 0).encode(HEAP)));
         while (true) {
           TransportFrame request =
-              TransportFrame.decode(Unpooled.wrappedBuffer(in.readNBytes(in.readInt())));
+              TransportFrame.decode(ByteBuffer.wrap(in.readNBytes(in.readInt())));
           received.add(request.subject());
           send(
               socket,
