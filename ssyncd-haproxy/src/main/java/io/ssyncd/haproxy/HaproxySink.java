@@ -75,6 +75,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   private volatile @Nullable AtomicLong remaining;
   private volatile Runnable writeRequestHandler = () -> {};
 
+  /** Whether the running write is a standby sync of only the changed keys. */
+  private volatile boolean writingChangedKeys;
+
   /** The log index up to which {@link #changed} has been called. */
   private volatile long notifiedIndex;
 
@@ -103,7 +106,14 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       changed.onApplied(mutations);
     }
     if (leads || (link.isWriting() && member.writesAtOnce())) {
-      member.writeAtOnce(mutations, this::isBan);
+      // The next write of changed keys follows this one at once, and would repeat the work.
+      member.writeAtOnce(
+          writingChangedKeys && !leads
+              ? mutations.stream()
+                  .filter(each -> !(each instanceof Mutation.Put) || isBan(each))
+                  .toList()
+              : mutations,
+          this::isBan);
     }
     TableView state = member.replica();
     notifiedIndex = state == null || !member.proposer.isCaughtUp() ? 0 : state.appliedIndex();
@@ -258,6 +268,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
             || needsFullWrite(tables)
             || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
     try {
+      writingChangedKeys = !full && order.isStandbySync();
       Set<Scope> scopes = new HashSet<>();
       if (keys == null || full) {
         haproxy.awaitEndOfRead();
@@ -285,6 +296,8 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     } catch (IOException | InterruptedException | FencedException | RuntimeException e) {
       changed.restore(keys);
       throw e;
+    } finally {
+      writingChangedKeys = false;
     }
   }
 

@@ -44,7 +44,7 @@ public final class ChangeProposer {
    * A change that all balancers have received is committed with the others of its period, because
    * only the loss of all hosts would lose it. The periods of all members end together.
    */
-  private static final long COMMIT_PERIOD_MS = 250;
+  private static final long COMMIT_PERIOD_MS = 400;
 
   /** After this time, a balancer proposes another one's change, whose origin may have died. */
   private static final long ADOPTION_DELAY_NANOS = Duration.ofMillis(500).toNanos();

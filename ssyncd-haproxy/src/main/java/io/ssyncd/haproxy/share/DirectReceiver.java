@@ -9,6 +9,7 @@ import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.haproxy.table.PackedKeyMap;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
+import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.nio.BufferUnderflowException;
@@ -59,6 +60,9 @@ public final class DirectReceiver {
   private long prunedMs;
   private volatile @Nullable TableLayout lastLayout;
 
+  /** The last table that was found to be replicated, which saves matching its name again. */
+  private volatile @Nullable Scope lastReplicated;
+
   public DirectReceiver(HaproxyConfig config, ChangeProposer proposer, Listener listener) {
     this.config = config;
     this.proposer = proposer;
@@ -99,7 +103,7 @@ public final class DirectReceiver {
       lastLayout = change.entry().layout();
       boolean urgent = change.base() != null || change.entry().mayBeBan();
       StickEntry refused =
-          config.isReplicated(key.scopeName())
+          isReplicated(key.scope())
               ? proposer.adopt(
                   change, assignedMs, basis, adopted -> listener.onReceived(adopted, urgent))
               : null;
@@ -107,6 +111,14 @@ public final class DirectReceiver {
         listener.onRefused(refused);
       }
     }
+  }
+
+  private boolean isReplicated(Scope table) {
+    if (!table.equals(lastReplicated) && !config.isReplicated(table.name())) {
+      return false;
+    }
+    lastReplicated = table;
+    return true;
   }
 
   private long receivedOf(String member, long stream) {

@@ -24,7 +24,7 @@ final class ProposalSchedule {
   private static final long MIN_REQUEST_INTERVAL_NANOS = Duration.ofMillis(5).toNanos();
 
   /** In a flood, larger requests are cheaper, and the leader batches them anyway. */
-  private static final int FLOOD_INTERVAL_FACTOR = 4;
+  private static final int FLOOD_INTERVAL_FACTOR = 8;
 
   private static final int MIN_KEYS_OF_FLOOD = 16;
 
