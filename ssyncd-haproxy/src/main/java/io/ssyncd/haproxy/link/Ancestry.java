@@ -343,10 +343,8 @@ final class Ancestry {
     stored = false;
     channel.releaseSynced();
     SyncMark.saveIfWithoutQuorum(tables);
-    if (member.cleared.size() > 0) {
-      // The write may have restored them, so that only the mark shows their loss.
-      member.link.requestMark();
-    }
+    // Until the next mark, a restarted daemon would have the bases of another process, or none.
+    member.link.requestMark();
   }
 
   /** Returns whether every entry is its own base, or is known to be new. */
