@@ -100,7 +100,7 @@ final class PeerConnection {
   private boolean exchangeAndWait(Runnable whileIdle) throws IOException, InterruptedException {
     long waitNanos;
     boolean unsent;
-    boolean pause;
+    long pauseNanos;
     lock.lock();
     try {
       long readsBefore = session.completedReads();
@@ -146,15 +146,17 @@ final class PeerConnection {
       if (idle) {
         waitNanos = readRequested.get() ? 0 : Math.min(waitNanos, nanosUntilPeriodicRead(now));
       }
-      pause =
-          pacing.shouldPause(bytes, now) && idle && !unsent && waitNanos > ReadPacing.PAUSE_NANOS;
+      pauseNanos = pacing.pauseAfter(bytes, member.proposer.direct().isFlooded(), now);
+      if (!idle || unsent || waitNanos <= pauseNanos) {
+        pauseNanos = 0;
+      }
       progress.signalAll();
     } finally {
       lock.unlock();
     }
-    if (pause) {
+    if (pauseNanos > 0) {
       // The socket rounds a timeout up to the next millisecond.
-      socket.await(/* operations= */ 0, ReadPacing.PAUSE_NANOS - 1);
+      socket.await(/* operations= */ 0, pauseNanos - 1);
     } else {
       socket.await(SelectionKey.OP_READ | (unsent ? SelectionKey.OP_WRITE : 0), waitNanos);
     }

@@ -12,7 +12,10 @@ import org.jspecify.annotations.Nullable;
  * Has no clock and does no I/O. Guarded by the connection's lock.
  */
 final class ReadPacing {
-  static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+  private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+  /** A flood's entries wait for their commit anyway. */
+  private static final long FLOOD_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   /** A pause after this many bytes could fill the socket's buffer. */
   private static final int MAX_BYTES_BEFORE_PAUSE = PeerProtocol.MAX_MESSAGE_BYTES;
@@ -24,7 +27,7 @@ final class ReadPacing {
   int waiters;
 
   private long lastUpdateNanos;
-  private boolean paused;
+  private long pauseNanos;
   private long lastExchangeMs;
 
   ReadPacing(long nowNanos, long nowMs) {
@@ -32,15 +35,18 @@ final class ReadPacing {
     lastExchangeMs = nowMs;
   }
 
-  /** Returns whether to pause after a read of this many bytes. */
-  boolean shouldPause(int bytes, long nowNanos) {
-    long gapNanos = nowNanos - lastUpdateNanos - (paused ? PAUSE_NANOS : 0);
+  /** Returns how long to pause after a read of this many bytes, or 0. */
+  long pauseAfter(int bytes, boolean flood, long nowNanos) {
+    long gapNanos = nowNanos - lastUpdateNanos - pauseNanos;
     // Heartbeats and the confirmations of barriers do not count.
     boolean updates = bytes > 2 * Short.BYTES;
     lastUpdateNanos = updates ? nowNanos : lastUpdateNanos;
-    paused =
-        updates && waiters == 0 && bytes < MAX_BYTES_BEFORE_PAUSE && gapNanos < PAUSE_NANOS / 2;
-    return paused;
+    if (!updates || waiters > 0 || bytes >= MAX_BYTES_BEFORE_PAUSE) {
+      pauseNanos = 0;
+    } else {
+      pauseNanos = flood ? FLOOD_PAUSE_NANOS : gapNanos < PAUSE_NANOS / 2 ? PAUSE_NANOS : 0;
+    }
+    return pauseNanos;
   }
 
   /**

@@ -91,6 +91,9 @@ public final class DirectSender {
   /** The period in which uses were last sent. */
   private long usesPeriod;
 
+  /** The first period in which no table has a flood. */
+  private volatile long floodEnd;
+
   private volatile @Nullable PeerEndpoints peers;
 
   DirectSender(
@@ -132,6 +135,7 @@ public final class DirectSender {
     }
     if (++lane.count > MAX_CHANGES_PER_PERIOD) {
       lane.floodEnd = now + 1 + (decision ? 0 : QUIET_PERIODS);
+      floodEnd = Math.max(floodEnd, lane.floodEnd);
     }
     if ((now < lane.floodEnd && !stuck) || receivers().isEmpty()) {
       skipped = true;
@@ -142,6 +146,11 @@ public final class DirectSender {
       flush();
     }
     return true;
+  }
+
+  /** Returns whether any table has too many changes for direct messages. */
+  public boolean isFlooded() {
+    return config.nowMs() / PERIOD_MS < floodEnd;
   }
 
   synchronized void addUse(StickEntry entry) {
