@@ -49,6 +49,11 @@ public final class SyncedReplicas implements SnapshotGate {
   /** A snapshot that waits for a mark. */
   private record Hold(long index, CompletableFuture<Void> released) {}
 
+  /** A replay must leave room for the daemon's other work, because a full heap ends the daemon. */
+  private static final long SPARE_HEAP_BYTES = 64L << 20;
+
+  private static final int HEAP_PER_RECORD_BYTE = 3;
+
   private final Path directory;
   private final SessionTable table;
   private final Supplier<Optional<String>> identity;
@@ -244,6 +249,11 @@ public final class SyncedReplicas implements SnapshotGate {
     if (mark.digest().isPresent()
         && mark.digest().equals(table.digestAt(kind, current.appliedIndex()))) {
       return current;
+    }
+    Runtime jvm = Runtime.getRuntime();
+    long freeBytes = jvm.maxMemory() - jvm.totalMemory() + jvm.freeMemory();
+    if (freeBytes < SPARE_HEAP_BYTES + HEAP_PER_RECORD_BYTE * table.recordBytes()) {
+      throw new IOException("the heap has no room for a second replica");
     }
     Map<Kind, TableView> found = new EnumMap<>(Kind.class);
     SessionTable unused =

@@ -143,7 +143,7 @@ public final class DiskSpaceMonitor implements Runnable {
       postponedRepair = () -> {};
       pauseCause = null;
       writeFailure = null;
-      log.info("The disk of {} has space again. The Raft log resumes.", space.directory());
+      log.info("The disk of {} accepts writes again. The Raft log resumes.", space.directory());
       updateRole.run();
     }
   }
