@@ -62,6 +62,9 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   /** Limits the work on the thread that applies log entries to about a millisecond. */
   private static final int MAX_KEYS_WITHOUT_BLOCKING = 256;
 
+  /** Such a write ends within milliseconds, so only bans and deletions need to overtake it. */
+  private static final int MAX_KEYS_OF_SHORT_WRITE = 4096;
+
   /** Stays below the time that the node allows for the preparation of a handover. */
   private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(2);
 
@@ -75,8 +78,8 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
   private volatile @Nullable AtomicLong remaining;
   private volatile Runnable writeRequestHandler = () -> {};
 
-  /** Whether the running write is a standby sync of only the changed keys. */
-  private volatile boolean writingChangedKeys;
+  /** Whether the running write is a standby sync of a few changed keys. */
+  private volatile boolean writingFewKeys;
 
   /** The log index up to which {@link #changed} has been called. */
   private volatile long notifiedIndex;
@@ -108,7 +111,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
     if (leads || (link.isWriting() && member.writesAtOnce())) {
       // The next write of changed keys follows this one at once, and would repeat the work.
       member.writeAtOnce(
-          writingChangedKeys && !leads
+          writingFewKeys && !leads
               ? mutations.stream()
                   .filter(each -> !(each instanceof Mutation.Put) || isBan(each))
                   .toList()
@@ -268,7 +271,8 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
             || needsFullWrite(tables)
             || (order.promotion() && !tables.tablesWithLostEntries().isEmpty());
     try {
-      writingChangedKeys = !full && order.isStandbySync();
+      writingFewKeys =
+          keys != null && !full && order.isStandbySync() && keys.size() <= MAX_KEYS_OF_SHORT_WRITE;
       Set<Scope> scopes = new HashSet<>();
       if (keys == null || full) {
         haproxy.awaitEndOfRead();
@@ -297,7 +301,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       changed.restore(keys);
       throw e;
     } finally {
-      writingChangedKeys = false;
+      writingFewKeys = false;
     }
   }
 

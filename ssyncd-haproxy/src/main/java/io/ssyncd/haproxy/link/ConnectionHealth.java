@@ -43,7 +43,7 @@ final class ConnectionHealth {
     tableCount = lost.sharedNames().size();
     if (problem == null) {
       // The connection may have ended at the start of a pause, which must not extend the grace.
-      lostNanos = runtime.nanoTime() - ReadPacing.PAUSE_NANOS;
+      lostNanos = runtime.nanoTime() - ReadPacing.FLOOD_PAUSE_NANOS;
       if (lost.isWritten()) {
         reloadDeadlineNanos = lostNanos + RELOAD_TIME.toNanos();
       }

@@ -44,17 +44,23 @@ final class DeferredWrites {
   /** An entry with a shorter lifetime could expire while its renewal waits. */
   private static final long MIN_LIFETIME_MS = 3000;
 
+  /** After the admin socket has failed, writes do not wait for it for this long. */
+  private static final long RETRY_DELAY_MS = 10_000;
+
   private static final Logger log = LoggerFactory.getLogger(DeferredWrites.class);
 
   private final LocalTables tables;
   private final Set<OpaqueKey> untilEndOfRead = new LinkedHashSet<>();
-  private final Set<OpaqueKey> untilLookup = new LinkedHashSet<>();
+
+  /** Says for each key whether the write changes more than its last use. */
+  private final Map<OpaqueKey, Boolean> untilLookup = new LinkedHashMap<>();
 
   /** The keys that a lookup has not found, with the {@link TableChecks#number} at that time. */
   private final Map<OpaqueKey, Long> untilCheck = new LinkedHashMap<>();
 
   private final Set<OpaqueKey> ready = new LinkedHashSet<>();
   private boolean lookingUp;
+  private volatile long noLookupBeforeMs;
 
   DeferredWrites(LocalTables tables) {
     this.tables = tables;
@@ -76,10 +82,15 @@ final class DeferredWrites {
     if (tables.observer.isReading()) {
       return deferUntilEndOfRead(wanted.key());
     }
-    return !wasDeferred
-        && nowMs - wanted.usedMs() > LocalEntry.CLOCK_JITTER_MS
-        && isWorthALookup(wanted, local)
-        && add(wanted.key(), untilLookup);
+    if (wasDeferred
+        || nowMs - wanted.usedMs() <= LocalEntry.CLOCK_JITTER_MS
+        || nowMs < noLookupBeforeMs
+        || untilLookup.size() >= MAX_KEYS
+        || !isWorthALookup(wanted, local)) {
+      return false;
+    }
+    untilLookup.put(wanted.key(), !local.entry().hasSameDataAs(wanted));
+    return true;
   }
 
   /**
@@ -98,20 +109,17 @@ final class DeferredWrites {
 
   /** Returns false if there is no room. */
   boolean deferUntilEndOfRead(OpaqueKey key) {
-    return add(key, untilEndOfRead);
-  }
-
-  private static boolean add(OpaqueKey key, Set<OpaqueKey> to) {
-    if (to.size() < MAX_KEYS) {
-      to.add(key);
+    if (untilEndOfRead.size() < MAX_KEYS) {
+      untilEndOfRead.add(key);
     }
-    return to.contains(key);
+    return untilEndOfRead.contains(key);
   }
 
   /** Call at the end of each full read and each key scan. */
   void onCheckCompleted() {
     if (!tables.observer.isReading()) {
-      ready.addAll(untilEndOfRead);
+      // The read may have listed an entry long ago, so the write can still need a lookup.
+      untilEndOfRead.forEach(key -> tables.member.due.add(key, /* mayBeBan= */ false));
       untilEndOfRead.clear();
     }
     for (Iterator<Map.Entry<OpaqueKey, Long>> each = untilCheck.entrySet().iterator();
@@ -134,9 +142,9 @@ final class DeferredWrites {
     return key;
   }
 
-  /** Returns whether no entry that HAProxy has is waiting for a write. */
+  /** Returns whether no entry that HAProxy has is waiting for other data. */
   boolean isSettled() {
-    return untilEndOfRead.isEmpty() && untilLookup.isEmpty() && ready.isEmpty();
+    return untilEndOfRead.isEmpty() && !untilLookup.containsValue(true) && ready.isEmpty();
   }
 
   void startLookupIfDue(PeerConnection connection) {
@@ -148,7 +156,7 @@ final class DeferredWrites {
   }
 
   List<OpaqueKey> nextLookup() {
-    return untilLookup.stream().limit(KEYS_PER_LOOKUP).toList();
+    return untilLookup.keySet().stream().limit(KEYS_PER_LOOKUP).toList();
   }
 
   void onLookedUp(List<OpaqueKey> keys, Set<OpaqueKey> missing) {
@@ -183,6 +191,7 @@ final class DeferredWrites {
     } catch (IOException e) {
       // The readiness check reports a lasting failure.
       log.debug("Entries are written without a lookup: {}", e.toString());
+      noLookupBeforeMs = member.config.nowMs() + RETRY_DELAY_MS;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {

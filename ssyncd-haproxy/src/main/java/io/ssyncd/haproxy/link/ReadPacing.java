@@ -14,8 +14,10 @@ import org.jspecify.annotations.Nullable;
 final class ReadPacing {
   private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
-  /** A flood's entries wait for their commit anyway. */
-  private static final long FLOOD_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
+  /**
+   * A flood's entries wait for their commit anyway. This pause also delays bans and other tables.
+   */
+  static final long FLOOD_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
   /** A pause after this many bytes could fill the socket's buffer. */
   private static final int MAX_BYTES_BEFORE_PAUSE = PeerProtocol.MAX_MESSAGE_BYTES;

@@ -47,7 +47,11 @@ public final class ChangeProposer {
   private static final long COMMIT_PERIOD_MS = 400;
 
   /** After this time, a balancer proposes another one's change, whose origin may have died. */
-  private static final long ADOPTION_DELAY_NANOS = Duration.ofMillis(500).toNanos();
+  private static final long ADOPTION_DELAY_NANOS =
+      Duration.ofMillis(COMMIT_PERIOD_MS + 250).toNanos();
+
+  /** A request without a response for this long shows that nothing can be committed. */
+  private static final long STUCK_NANOS = Duration.ofMillis(500).toNanos();
 
   private static final Logger log = LoggerFactory.getLogger(ChangeProposer.class);
 
@@ -148,7 +152,7 @@ public final class ChangeProposer {
 
   /** Returns whether the changes cannot be committed at present. */
   public synchronized boolean isStuck() {
-    return schedule.isStuck(runtime.nanoTime(), ADOPTION_DELAY_NANOS);
+    return schedule.isStuck(runtime.nanoTime(), STUCK_NANOS);
   }
 
   /** Returns a key's record in its own layout, or null. */
@@ -198,7 +202,7 @@ public final class ChangeProposer {
             view, wanted, action.assertive(), priority.isAtLeast(Action.Priority.ASSIGNMENT));
     boolean stored = pending.store(key, changes, priority == Action.Priority.DECISION);
     long now = runtime.nanoTime();
-    boolean stuck = schedule.isStuck(now, ADOPTION_DELAY_NANOS);
+    boolean stuck = schedule.isStuck(now, STUCK_NANOS);
     StickEntry committed = view.committed();
     boolean moves =
         committed != null && committed.hasServer() && !committed.server().equals(wanted.server());
@@ -514,7 +518,7 @@ public final class ChangeProposer {
       if (records.isEmpty()) {
         onProgress();
       } else {
-        schedule.onSent(dueNanos, sent.size(), now);
+        schedule.onSent(dueNanos, sent.size(), direct.isFlooded(), now);
       }
     }
     setTimer();

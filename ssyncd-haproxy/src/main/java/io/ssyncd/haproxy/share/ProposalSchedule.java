@@ -23,10 +23,13 @@ final class ProposalSchedule {
 
   private static final long MIN_REQUEST_INTERVAL_NANOS = Duration.ofMillis(5).toNanos();
 
-  /** In a flood, larger requests are cheaper, and the leader batches them anyway. */
-  private static final int FLOOD_INTERVAL_FACTOR = 8;
+  /**
+   * After a request with many keys, larger ones are cheaper, and the leader batches them anyway.
+   */
+  private static final long BUSY_INTERVAL_NANOS = Duration.ofMillis(20).toNanos();
 
-  private static final int MIN_KEYS_OF_FLOOD = 16;
+  private static final int MIN_KEYS_WHEN_BUSY = 16;
+  private static final long FLOOD_INTERVAL_NANOS = Duration.ofMillis(40).toNanos();
 
   /** Keys whose proposals all become due when the first of them has waited for the interval. */
   private static final class Deferred {
@@ -149,10 +152,14 @@ final class ProposalSchedule {
     sendByNanos = more || !due.isEmpty() ? sendByNanos : null;
   }
 
-  void onSent(long dueNanos, int keys, long nowNanos) {
+  void onSent(long dueNanos, int keys, boolean flood, long nowNanos) {
     inFlight.add(dueNanos);
-    boolean flood = keys >= MIN_KEYS_OF_FLOOD && due.isEmpty();
-    notBeforeNanos = nowNanos + MIN_REQUEST_INTERVAL_NANOS * (flood ? FLOOD_INTERVAL_FACTOR : 1);
+    long busyNanos = flood ? FLOOD_INTERVAL_NANOS : BUSY_INTERVAL_NANOS;
+    notBeforeNanos =
+        nowNanos
+            + (keys >= MIN_KEYS_WHEN_BUSY && due.isEmpty()
+                ? busyNanos
+                : MIN_REQUEST_INTERVAL_NANOS);
   }
 
   void onCommitted(long dueNanos) {

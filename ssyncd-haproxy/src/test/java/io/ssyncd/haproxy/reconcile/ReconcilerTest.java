@@ -119,7 +119,7 @@ class ReconcilerTest {
   void anEarlierUseDoesNotReplaceACommittedServer() {
     inBothModes(
         """
-        isolate b; set server=web2 on b; wait 2000; set server=web1 on a; wait 200
+        isolate b; set server=web2 on b; wait 2000; set server=web1 on a; wait 500
         heal; wait 2000; expect server=web1 on all
         """);
   }
