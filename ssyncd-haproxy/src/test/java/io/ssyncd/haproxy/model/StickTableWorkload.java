@@ -36,6 +36,9 @@ final class StickTableWorkload {
   /** Covers three periodic reads, and the catch-up after a fault. */
   private static final long SETTLE_MS = 8000;
 
+  /** How long a daemon needs a quorum to write a new proxy and to save its base. */
+  private static final long FIRST_MARK_MS = 600;
+
   /** How long active-active balancers wait for each other's {@code clear table}. */
   private static final long CLEAR_WINDOW_MS = 30_000;
 
@@ -67,6 +70,9 @@ final class StickTableWorkload {
   /** When each balancer last had a daemon with a quorum. */
   private final long[] inQuorumMs;
 
+  /** When each daemon first had a quorum after the latest start of its proxy. */
+  private final long[] firstQuorumMs;
+
   /** When any balancer was last cut off, or the leader changed. */
   private long disturbedMs;
 
@@ -81,6 +87,7 @@ final class StickTableWorkload {
     this.random = site.simulator().random();
     this.daemonDownMs = new long[balancers.size()];
     this.inQuorumMs = new long[balancers.size()];
+    this.firstQuorumMs = new long[balancers.size()];
     this.cutOffMs = new long[balancers.size()];
   }
 
@@ -120,6 +127,7 @@ final class StickTableWorkload {
         daemonDownMs[i] = nowMs();
       }
       inQuorumMs[i] = hasQuorum && site.daemonRuns(i) ? nowMs() : inQuorumMs[i];
+      firstQuorumMs[i] = firstQuorumMs[i] <= balancer.startedMs ? inQuorumMs[i] : firstQuorumMs[i];
       boolean works = hasQuorum && balancer.isFilled();
       cutOffMs[i] =
           Math.max(works ? cutOffMs[i] : nowMs(), Math.max(daemonDownMs[i], balancer.changedMs));
@@ -373,7 +381,8 @@ final class StickTableWorkload {
         boolean involved = action == Action.CLEAR_ALL || (changesOneProxy && each.equals(actor));
         boolean wiped = each.wipedMs >= 0 && each.wipedMs >= inQuorumMs[each.index] - SETTLE_MS;
         boolean neverMarked =
-            each.startedMs >= inQuorumMs[each.index] - 1000 && daemonDownMs[each.index] >= beganMs;
+            inQuorumMs[each.index] - firstQuorumMs[each.index] <= FIRST_MARK_MS
+                && daemonDownMs[each.index] >= beganMs - 2 * TICK_MS;
         if (involved && !done && (wiped || neverMarked)) {
           limit = Exemption.BASE_LOST;
         }
