@@ -123,6 +123,12 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       }
     } catch (InterruptedException closing) {
       update(null, unreachable("replication was stopped"));
+    } catch (RuntimeException | LinkageError | StackOverflowError e) {
+      log.error(
+          "The replication of HAProxy's tables has stopped because of an internal error. Restart"
+              + " the daemon.",
+          e);
+      update(null, unreachable("internal error; see the daemon's log"));
     }
   }
 
