@@ -188,6 +188,10 @@ final class Ancestry {
             && (!isNewProcess() || (transferComplete && (followsClosely() || hasWitness())));
   }
 
+  boolean isDecided() {
+    return kept != null;
+  }
+
   void decideIfOverdue() {
     if (kept == null) {
       decide(/* transferComplete= */ false);

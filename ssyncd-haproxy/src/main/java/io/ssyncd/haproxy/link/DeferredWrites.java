@@ -74,7 +74,6 @@ final class DeferredWrites {
   boolean defer(StickEntry wanted, @Nullable LocalEntry local, boolean wasDeferred) {
     long nowMs = tables.member.config.nowMs();
     if (local == null
-        || !tables.isWritten()
         || !local.entry().hasSameDecisionsAs(wanted)
         || (local.hasTime() && local.entry().isExpiredAt(nowMs + MIN_LIFETIME_MS))) {
       return false;
@@ -83,6 +82,7 @@ final class DeferredWrites {
       return deferUntilEndOfRead(wanted.key());
     }
     if (wasDeferred
+        || !tables.isWritten()
         || nowMs - wanted.usedMs() <= LocalEntry.CLOCK_JITTER_MS
         || nowMs < noLookupBeforeMs
         || untilLookup.size() >= MAX_KEYS

@@ -463,8 +463,13 @@ final class Observer {
         local -> {
           OpaqueKey key = local.entry().key();
           Causes table = Objects.requireNonNull(causes.get(key.scope()));
+          // The search for earlier losses is over, so no later step would find this one.
+          boolean wasStored =
+              tables.ancestry.isDecided() && local.origin() != LocalEntry.Origin.SENT;
           Observation.Cause cause =
-              expected || tables.isWritten() ? table.of(local) : Observation.Cause.NOT_STORED;
+              expected || tables.isWritten() || wasStored
+                  ? table.of(local)
+                  : Observation.Cause.NOT_STORED;
           if (cause == Observation.Cause.EVICTED) {
             tables.checks.unmirrored.forget(key.scope());
           }

@@ -134,6 +134,19 @@ class HaproxySimulationTest {
     assertThat(result.failure()).isNull();
   }
 
+  /**
+   * In these histories, a returning daemon's first write follows a {@code clear table}, or a late
+   * use arrives while the daemon looks for cleared entries.
+   */
+  @ParameterizedTest
+  @Tag("haproxy")
+  @CsvSource({"111, false", "166, true", "198, true"})
+  void clearTableSurvivesADaemonsStart(long seed, boolean activeActive) {
+    History.Result result =
+        History.run(seed, new HaproxyProxies(activeActive), /* withTrace= */ false);
+    assertThat(result.failure()).isNull();
+  }
+
   /** In this history, a follower proposes a new client shortly after the clocks have stepped. */
   @Test
   @Tag("haproxy")
