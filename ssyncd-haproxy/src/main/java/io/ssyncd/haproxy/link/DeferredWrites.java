@@ -69,12 +69,14 @@ final class DeferredWrites {
   /**
    * Returns whether a write must wait. Its key is then reconciled again later.
    *
+   * @param wanted has the local server ID, by which HAProxy routes
    * @param wasDeferred whether the key comes from {@link #pollReady}
    */
   boolean defer(StickEntry wanted, @Nullable LocalEntry local, boolean wasDeferred) {
     long nowMs = tables.member.config.nowMs();
     if (local == null
         || !local.entry().hasSameDecisionsAs(wanted)
+        || local.entry().serverId() != wanted.serverId()
         || (local.hasTime() && local.entry().isExpiredAt(nowMs + MIN_LIFETIME_MS))) {
       return false;
     }

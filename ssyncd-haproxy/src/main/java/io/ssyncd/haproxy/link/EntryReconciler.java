@@ -359,9 +359,11 @@ final class EntryReconciler implements Reconciler.Facts {
     StickEntry wanted = action.wanted();
     if (action.effect() == Action.Effect.WRITE
         && wanted != null
-        && !wanted.isExpiredAt(member.config.nowMs())
-        && !tables.out.deferred.defer(wanted, local, wasDeferred)) {
-      tables.out.put(withLocalServerId(wanted, local), local, originOfWrite(action, local));
+        && !wanted.isExpiredAt(member.config.nowMs())) {
+      StickEntry entry = withLocalServerId(wanted, local);
+      if (!tables.out.deferred.defer(entry, local, wasDeferred)) {
+        tables.out.put(entry, local, originOfWrite(action, local));
+      }
     } else if (action.effect() == Action.Effect.ERASE && local != null) {
       tables.out.erase(local.entry());
     }
