@@ -2,9 +2,9 @@ package io.ssyncd.haproxy.model;
 
 import static io.ssyncd.node.simulation.ScriptedSite.ALL;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.internal.PurgeReport;
 import io.ssyncd.node.simulation.ScriptedSite;
 import io.ssyncd.session.SessionRecord;
 import java.io.IOException;
@@ -188,13 +188,14 @@ class OutageAndClockTest {
   }
 
   @Test
-  void purgeThatCannotSearchABalancerRemovesTheRecordsAndFails() {
+  void purgeThatCannotSearchABalancerRemovesTheRecordsAndIsIncomplete() throws Exception {
     boot(/* activeActive= */ true);
     site.setLosesRequests(site.leader(), MemberRequest.LIST_LOCAL_ENTRIES, true);
 
-    assertThatThrownBy(() -> site.purgeAllRecords(site.leader()))
-        .hasMessageContainingAll("The records that were found are purged", "repeat the command");
+    PurgeReport report = site.purgeAllRecords(site.leader());
 
+    assertThat(report.unsearched()).isNotEmpty();
+    assertThat(report.complete()).isFalse();
     expected.clear();
     assertAllProxiesHaveTheClients();
   }

@@ -3,6 +3,7 @@ package io.ssyncd.node.simulation;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.base.MemberRequest;
+import io.ssyncd.node.internal.PurgeReport;
 import io.ssyncd.node.runtime.Simulator;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
@@ -90,8 +91,9 @@ public final class ScriptedSite implements AutoCloseable {
     site.hosts.get(host).node.takeOutOfService(true);
   }
 
-  public void purgeAllRecords(int host) throws LogUnavailableException, InterruptedException {
-    purge(host, record -> true);
+  public PurgeReport purgeAllRecords(int host)
+      throws LogUnavailableException, InterruptedException {
+    return site.hosts.get(host).node.purge(record -> true, /* dryRun= */ false);
   }
 
   public void purge(int host, Predicate<SessionRecord> filter)

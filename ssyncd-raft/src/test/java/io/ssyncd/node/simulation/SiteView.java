@@ -68,9 +68,13 @@ public final class SiteView {
     history.command(
         site.hosts.get(balancer),
         "purge of " + keys.size() + " clients",
-        node ->
-            onSuccess.accept(
-                node.purge(record -> keys.contains(record.key()), /* dryRun= */ false)));
+        node -> {
+          PurgeReport report =
+              node.purge(record -> keys.contains(record.key()), /* dryRun= */ false);
+          if (report.unsearched().isEmpty()) {
+            onSuccess.accept(report);
+          }
+        });
   }
 
   public void trace(int client, String event) {
