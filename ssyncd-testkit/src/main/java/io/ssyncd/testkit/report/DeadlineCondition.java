@@ -24,10 +24,9 @@ public final class DeadlineCondition implements ExecutionCondition {
 
   /**
    * A parameterized class has no tests until it is invoked, so Surefire would report no reason for
-   * skipping it. Its invocations are skipped instead.
+   * skipping it. Its tests are skipped instead.
    */
   private static boolean isClassTemplate(ExtensionContext context) {
-    return AnnotationSupport.isAnnotated(context.getElement(), ClassTemplate.class)
-        && context.getParent().flatMap(ExtensionContext::getTestClass).isEmpty();
+    return AnnotationSupport.isAnnotated(context.getElement(), ClassTemplate.class);
   }
 }
