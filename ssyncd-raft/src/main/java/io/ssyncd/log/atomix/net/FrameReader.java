@@ -29,7 +29,7 @@ final class FrameReader {
   private @Nullable ByteBuffer frame;
 
   /**
-   * @param flushTls sends the records that the engine has produced by itself, as for a key update
+   * @param flushTls sends the pending TLS handshake records, such as the response to a key update
    */
   FrameReader(@Nullable SSLEngine tls, Runnable flushTls, Consumer<TransportFrame> handler) {
     this.tls = tls;
