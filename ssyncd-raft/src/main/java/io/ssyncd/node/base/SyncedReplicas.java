@@ -20,6 +20,7 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -59,6 +60,7 @@ public final class SyncedReplicas implements SnapshotGate {
   private final Supplier<Optional<String>> identity;
   private final StoredLog storedLog;
   private final Executor writer;
+  private final LongSupplier freeHeapBytes;
   private final MarkFinder finder;
   private final MarkCopies copies;
 
@@ -96,6 +98,17 @@ public final class SyncedReplicas implements SnapshotGate {
       Supplier<Optional<String>> identity,
       StoredLog storedLog,
       Executor writer) {
+    this(directory, table, identity, storedLog, writer, SyncedReplicas::freeHeapBytes);
+  }
+
+  SyncedReplicas(
+      Path directory,
+      SessionTable table,
+      Supplier<Optional<String>> identity,
+      StoredLog storedLog,
+      Executor writer,
+      LongSupplier freeHeapBytes) {
+    this.freeHeapBytes = freeHeapBytes;
     this.directory = directory;
     this.table = table;
     this.identity = identity;
@@ -103,6 +116,11 @@ public final class SyncedReplicas implements SnapshotGate {
     this.writer = writer;
     this.finder = new MarkFinder(table, this::onFound);
     this.copies = new MarkCopies(directory, table);
+  }
+
+  private static long freeHeapBytes() {
+    Runtime jvm = Runtime.getRuntime();
+    return jvm.maxMemory() - jvm.totalMemory() + jvm.freeMemory();
   }
 
   private Path fileOf(Kind kind) {
@@ -250,9 +268,7 @@ public final class SyncedReplicas implements SnapshotGate {
         && mark.digest().equals(table.digestAt(kind, current.appliedIndex()))) {
       return current;
     }
-    Runtime jvm = Runtime.getRuntime();
-    long freeBytes = jvm.maxMemory() - jvm.totalMemory() + jvm.freeMemory();
-    if (freeBytes < SPARE_HEAP_BYTES + HEAP_PER_RECORD_BYTE * table.recordBytes()) {
+    if (freeHeapBytes.getAsLong() < SPARE_HEAP_BYTES + HEAP_PER_RECORD_BYTE * table.recordBytes()) {
       throw new IOException("the heap has no room for a second replica");
     }
     Map<Kind, TableView> found = new EnumMap<>(Kind.class);

@@ -44,6 +44,7 @@ class SyncedReplicasTest {
   private final TreeMap<Long, byte[]> log = new TreeMap<>();
 
   private String identity = "0123456789abcdef";
+  private long freeHeapBytes = 1L << 30;
   private SessionTable table;
   private SyncedReplicas synced;
 
@@ -82,7 +83,12 @@ class SyncedReplicasTest {
     table = new SessionTable();
     synced =
         new SyncedReplicas(
-            directory, table, () -> Optional.of(identity), this::replayStoredLog, Runnable::run);
+            directory,
+            table,
+            () -> Optional.of(identity),
+            this::replayStoredLog,
+            Runnable::run,
+            () -> freeHeapBytes);
     synced.beforeReplay();
   }
 
@@ -201,6 +207,17 @@ class SyncedReplicasTest {
     synced.mark(KIND, index, NOTE);
 
     assertThat(restartFrom(snapshot())).isEmpty();
+  }
+
+  @Test
+  void nearlyFullHeapPreventsTheCopyButNotTheSnapshot() throws IOException {
+    synced.mark(KIND, put(1, 1), NOTE);
+    put(1, 2);
+    freeHeapBytes = 32L << 20;
+
+    assertThat(restartFrom(adoptSnapshot())).isEmpty();
+    assertThat(copy()).doesNotExist();
+    assertThat(table.get(record(1, 2).key())).isEqualTo(record(1, 2));
   }
 
   @Test
