@@ -1,10 +1,12 @@
 package io.ssyncd.haproxy;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.haproxy.link.LocalTables;
+import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.node.Endpoint;
 import io.ssyncd.node.FencedException;
 import io.ssyncd.node.Readiness;
@@ -20,6 +22,7 @@ import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import java.io.IOException;
 import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -30,6 +33,7 @@ import java.nio.file.Files;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -74,6 +78,36 @@ class HaproxyConnectionTest extends HaproxyFixture {
     assertThat(factory(peer, "haproxy").objections())
         .extracting(Warning::code)
         .containsExactly("haproxy-peer-open");
+  }
+
+  @Test
+  void reportsAnInternalErrorAndRecovers() throws Exception {
+    AtomicBoolean broken = new AtomicBoolean(true);
+    HaproxyProcess haproxy = configure(STICKY).start();
+    connector =
+        new Connector() {
+          @Override
+          public ByteStream connect(SocketAddress address) throws IOException {
+            if (broken.get() && address.equals(UnixDomainSocketAddress.of(haproxy.peerSocket()))) {
+              throw new NoClassDefFoundError("a replaced jar");
+            }
+            return Connector.system().connect(address);
+          }
+
+          @Override
+          public boolean isListening(SocketAddress address) throws IOException {
+            return Connector.system().isListening(address);
+          }
+        };
+    Balancer balancer = new Balancer(haproxy);
+
+    balancer.awaitWarning("haproxy-unreachable", "internal error", Readiness.State.NOT_READY);
+    assertThatIOException()
+        .isThrownBy(balancer.link()::openWriter)
+        .withMessageContaining("internal error");
+
+    broken.set(false);
+    assertThat(populate(balancer.lead())).hasSameSizeAs(CLIENTS);
   }
 
   @Test

@@ -63,6 +63,7 @@ abstract class HaproxyFixture {
   String tablePattern = "*shop*";
   List<String> summedTables = List.of();
   boolean activeActive;
+  Connector connector = Connector.system();
 
   @TempDir Path directory;
   private final Deque<AutoCloseable> resources = new ArrayDeque<>();
@@ -221,7 +222,7 @@ abstract class HaproxyFixture {
             10,
             maxEntries,
             clock,
-            Connector.system()));
+            connector));
   }
 
   Endpoint open(SocketAddress peer, String name) {

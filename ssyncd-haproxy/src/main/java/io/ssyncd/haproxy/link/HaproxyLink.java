@@ -123,12 +123,6 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       }
     } catch (InterruptedException closing) {
       update(null, unreachable("replication was stopped"));
-    } catch (RuntimeException | LinkageError | StackOverflowError e) {
-      log.error(
-          "The replication of HAProxy's tables has stopped because of an internal error. Restart"
-              + " the daemon.",
-          e);
-      update(null, unreachable("internal error; see the daemon's log"));
     }
   }
 
@@ -172,7 +166,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
       }
       onFailure(unreachable(e.getMessage()), ConnectionHealth.GRACE);
       return health.problem == null ? REDIAL_DELAY_AFTER_LOSS : REDIAL_DELAY;
-    } catch (RuntimeException e) {
+    } catch (RuntimeException | LinkageError | StackOverflowError e) {
       log.error("The connection to HAProxy failed with an internal error.", e);
       onFailure(unreachable("internal error; see the daemon's log"), Duration.ZERO);
     }
