@@ -14,6 +14,7 @@ import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.start.ProxyStart;
 import java.util.Iterator;
 import java.util.Objects;
 import java.util.Optional;
@@ -139,11 +140,11 @@ final class Ancestry {
       return null;
     }
     if (previous == null && storedBase() == null) {
-      return fallback;
+      return baseWithoutVersion(local);
     }
     LocalEntry old = versionOf(local.key(), local.layout());
     if (old == null || old.isUnreported()) {
-      return old == null ? Base.ABSENT : fallback;
+      return old == null ? Base.ABSENT : baseWithoutVersion(local);
     }
     // The previous process may never have read the last writes.
     Base base =
@@ -160,6 +161,27 @@ final class Ancestry {
       return null;
     }
     return Boolean.TRUE.equals(kept) ? base : base.maybeRecreated();
+  }
+
+  /**
+   * A HAProxy that started empty after an unban has not missed it, so its ban of that client is a
+   * new one. Only a ban that has not been used since the start can stem from an outdated replica.
+   */
+  private Base baseWithoutVersion(StickEntry local) {
+    StickEntry record =
+        fallback.equals(Base.UNKNOWN) && member.proposer.hasReplica()
+            ? member.proposer.recordOf(local.key(), local.layout())
+            : null;
+    if (record == null || record.latestVersion() == 0 || !local.layout().accepts(record)) {
+      return fallback;
+    }
+    ProxyStart start = member.start.current();
+    long decidedMs = record.latestVersion() - member.proposer.clusterTimeOf(0);
+    boolean usedSinceStart =
+        local.usedMs() == StickEntry.UNKNOWN_TIME || !start.isAfter(local.usedMs());
+    return start.isAfter(decidedMs) && usedSinceStart
+        ? new Base(Base.Lineage.MAYBE_RECREATED, record.convertTo(local.layout(), local), false)
+        : fallback;
   }
 
   private boolean mayHaveExpiredEarly() {

@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.peers;
 
+import com.google.common.primitives.Longs;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
 import java.util.Arrays;
@@ -151,6 +152,11 @@ public final class StickEntry {
    */
   public long versionAt(int index) {
     return versions == null ? 0 : versions[index];
+  }
+
+  /** Returns the version of the latest decision, or 0 if there has been none. */
+  public long latestVersion() {
+    return versions == null ? 0 : Longs.max(versions);
   }
 
   public boolean hasSameVersionsAs(StickEntry other) {

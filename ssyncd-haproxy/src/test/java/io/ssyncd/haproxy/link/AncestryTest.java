@@ -97,6 +97,39 @@ class AncestryTest {
   }
 
   @Test
+  void aBanAfterAPowerLossOverridesAnEarlierUnban() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000; lift on a; wait 2000");
+    cluster.balancer("b").losePower();
+    cluster.run("wait 6000; ban on b; start b; wait 2000; expect server=web1 gpt0=1 on all");
+  }
+
+  @Test
+  void aBanAfterAPowerLossYieldsToALaterUnban() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000");
+    cluster.balancer("b").losePower();
+    cluster.run("wait 6000; ban on b; wait 2000; lift on a; wait 2000; use on b");
+    cluster.run("start b; wait 2000; expect server=web1 gpt0=0 on all");
+  }
+
+  @Test
+  void anOutdatedBanThatWasRestoredAfterAPowerLossStaysLifted() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000");
+    ScriptedBalancer rebooted = cluster.balancer("b");
+    StickEntry outdated = rebooted.entry();
+    cluster.run("lift on a; wait 2000");
+    rebooted.losePower();
+    rebooted.use(outdated);
+    cluster.run("wait 6000; start b; wait 2000; expect server=web1 gpt0=0 on all");
+  }
+
+  @Test
+  void aZeroAfterAPowerLossLiftsNoBan() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000");
+    cluster.balancer("b").losePower();
+    cluster.run("wait 6000; set server=web2 on b; start b; wait 2000; expect gpt0=1 on all");
+  }
+
+  @Test
   void aBanThatAWrongGuessOfTheTimeLetExpireIsNotLifted() {
     cluster.run("commit server=web1 gpt0=1; wait 2000; isolate b");
     ScriptedBalancer rebooted = cluster.balancer("b");

@@ -72,6 +72,9 @@ public final class ScriptedBalancer
   int proposals;
   long clockErrorMs;
 
+  /** When the host booted, or null if that was long ago. */
+  Long bootMs;
+
   ScriptedBalancer(ScriptedCluster cluster, String name) {
     this.cluster = cluster;
     this.name = name;
@@ -104,6 +107,10 @@ public final class ScriptedBalancer
     link.member.proposer.setChannel(this);
     link.member.proposer.direct().setPeers(this);
     link.member.peers = this;
+    if (bootMs != null) {
+      link.member.start.onUnknownProcess(
+          /* filled= */ false, /* reloaded= */ false, Duration.ofMillis(cluster.nowMs() - bootMs));
+    }
     link.open(this);
     running = true;
     tables = null;
@@ -136,6 +143,14 @@ public final class ScriptedBalancer
     InMemoryReplicatedState copy = new InMemoryReplicatedState();
     cluster.log.subList(0, applied).forEach(entry -> entry.applyTo(copy));
     return new SyncedReplica(copy.table(), note);
+  }
+
+  /** Loses the base and HAProxy's entry. The daemon stays stopped. */
+  void losePower() {
+    stopDaemon(/* keepsBase= */ false);
+    unobserved = null;
+    processStart = processStart.plusSeconds(1);
+    bootMs = cluster.nowMs();
   }
 
   /** Restarts the daemon together with HAProxy. */

@@ -383,7 +383,11 @@ final class StickTableWorkload {
         boolean neverMarked =
             inQuorumMs[each.index] - firstQuorumMs[each.index] <= FIRST_MARK_MS
                 && daemonDownMs[each.index] >= beganMs - 2 * TICK_MS;
-        if (involved && !done && (wiped || neverMarked)) {
+        boolean startProvesBan =
+            action == Action.BAN
+                && each.startedMs > recordCommittedMs
+                && !each.mayHaveHiddenItsStart();
+        if (involved && !done && (wiped || neverMarked) && !startProvesBan) {
           limit = Exemption.BASE_LOST;
         }
       }

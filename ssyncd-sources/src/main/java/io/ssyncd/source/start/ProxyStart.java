@@ -76,6 +76,12 @@ public final class ProxyStart {
     this.proxyMs = proxyMs;
   }
 
+  /** Returns whether the proxy started empty after this time of the records' clock. */
+  public boolean isAfter(long recordMs) {
+    return proxyMs != Staleness.NEVER
+        && host.clock.steadyMillis() - proxyMs < host.recordClock.getAsLong() - recordMs;
+  }
+
   /** Returns whether a write may still find provisional records. */
   public boolean awaitsRestore() {
     return proxyMs != Staleness.NEVER && restoredMs == NOT_YET;
