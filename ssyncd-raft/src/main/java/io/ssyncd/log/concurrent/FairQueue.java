@@ -1,6 +1,10 @@
 package io.ssyncd.log.concurrent;
 
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.function.BiPredicate;
 import java.util.function.Function;
@@ -28,26 +32,47 @@ public final class FairQueue<K, V> {
   /** A lane with less than this share of the queue is not the cause of its overflow. */
   private static final double SMALL_SHARE = 1.0 / 16;
 
-  private record Lane(String table, boolean established) {
-    // A record's generated methods are slow without the second compiler tier.
-    @Override
-    public boolean equals(@Nullable Object other) {
-      return other instanceof Lane that
-          && established == that.established
-          && table.equals(that.table);
+  private final class Lane {
+    final Table table;
+    final Map<K, V> keys = new LinkedHashMap<>();
+
+    Lane(Table table) {
+      this.table = table;
+    }
+  }
+
+  private final class Table {
+    final String name;
+    final Lane first = new Lane(this);
+    final Lane established = new Lane(this);
+
+    Table(String name) {
+      this.name = name;
     }
 
-    @Override
-    public int hashCode() {
-      return table.hashCode() + (established ? 1 : 0);
+    /** Returns the lane that has the key, or else the first lane. */
+    Lane find(K key) {
+      return !established.keys.isEmpty() && established.keys.containsKey(key) ? established : first;
+    }
+
+    Lane choose(K key) {
+      Lane lane = find(key);
+      return lane.keys.size() >= BACKLOG_KEYS
+              && !lane.keys.containsKey(key)
+              && isEstablished.test(key)
+          ? established
+          : lane;
     }
   }
 
   private final Function<K, String> tableOf;
   private final Predicate<K> isEstablished;
 
+  /** The tables that have keys. */
+  private final Map<String, Table> tables = new HashMap<>();
+
   /** The lanes that have keys, starting with the one whose turn it is. */
-  private final Map<Lane, Map<K, V>> lanes = new LinkedHashMap<>();
+  private final Deque<Lane> turns = new ArrayDeque<>();
 
   private int size;
   private int takenInTurn;
@@ -68,31 +93,17 @@ public final class FairQueue<K, V> {
    * @param fill the caller's measure of the contents, divided by their limit
    */
   public boolean admits(K key, double fill) {
-    return fill < 1 || (fill < 1 + RESERVE && keysOf(chooseLane(key)).size() <= size * SMALL_SHARE);
-  }
-
-  private Map<K, V> keysOf(Lane lane) {
-    return lanes.getOrDefault(lane, Map.of());
-  }
-
-  /** Returns the lane that has the key, or else the table's first lane. */
-  private Lane findLane(K key) {
-    Lane second = new Lane(tableOf.apply(key), /* established= */ true);
-    return keysOf(second).containsKey(key)
-        ? second
-        : new Lane(second.table(), /* established= */ false);
-  }
-
-  private Lane chooseLane(K key) {
-    Lane lane = findLane(key);
-    Map<K, V> keys = keysOf(lane);
-    return keys.size() >= BACKLOG_KEYS && !keys.containsKey(key) && isEstablished.test(key)
-        ? new Lane(lane.table(), /* established= */ true)
-        : lane;
+    if (fill < 1) {
+      return true;
+    }
+    Table table = tables.get(tableOf.apply(key));
+    return fill < 1 + RESERVE
+        && (table == null || table.choose(key).keys.size() <= size * SMALL_SHARE);
   }
 
   public @Nullable V get(K key) {
-    return keysOf(findLane(key)).get(key);
+    Table table = tables.get(tableOf.apply(key));
+    return table == null ? null : table.find(key).keys.get(key);
   }
 
   public boolean containsKey(K key) {
@@ -101,48 +112,65 @@ public final class FairQueue<K, V> {
 
   /** Adds a key at the end of its lane, or replaces its value in place. */
   public void put(K key, V value) {
-    Map<K, V> keys = lanes.computeIfAbsent(chooseLane(key), absent -> new LinkedHashMap<>());
-    size += keys.put(key, value) == null ? 1 : 0;
+    String name = tableOf.apply(key);
+    Table table = tables.get(name);
+    if (table == null) {
+      table = new Table(name);
+      tables.put(name, table);
+    }
+    Lane lane = table.choose(key);
+    if (lane.keys.isEmpty()) {
+      turns.add(lane);
+    }
+    size += lane.keys.put(key, value) == null ? 1 : 0;
   }
 
   public void remove(K key) {
-    remove(findLane(key), key);
+    Table table = tables.get(tableOf.apply(key));
+    if (table != null) {
+      remove(table.find(key), key);
+    }
   }
 
   private void remove(Lane lane, K key) {
-    Map<K, V> keys = lanes.get(lane);
-    if (keys != null && keys.remove(key) != null) {
+    if (lane.keys.remove(key) != null) {
       size--;
-      if (keys.isEmpty()) {
-        lanes.remove(lane);
+      dropIfEmpty(lane);
+    }
+  }
+
+  private void dropIfEmpty(Lane lane) {
+    if (lane.keys.isEmpty()) {
+      turns.remove(lane);
+      if (lane.table.first.keys.isEmpty() && lane.table.established.keys.isEmpty()) {
+        tables.remove(lane.table.name);
       }
     }
   }
 
   public void removeIf(BiPredicate<K, V> filter) {
     size = 0;
-    for (Map<K, V> keys : lanes.values()) {
-      keys.entrySet().removeIf(each -> filter.test(each.getKey(), each.getValue()));
-      size += keys.size();
+    for (Lane lane : List.copyOf(turns)) {
+      lane.keys.entrySet().removeIf(each -> filter.test(each.getKey(), each.getValue()));
+      size += lane.keys.size();
+      dropIfEmpty(lane);
     }
-    lanes.values().removeIf(Map::isEmpty);
   }
 
   /** Returns the entry that {@link #removeNext} removes. The queue must not be empty. */
   public Map.Entry<K, V> next() {
-    return lanes.values().iterator().next().entrySet().iterator().next();
+    return turns.element().keys.entrySet().iterator().next();
   }
 
   /** Removes the next entry and returns its key. The queue must not be empty. */
   public K removeNext() {
-    Lane lane = lanes.keySet().iterator().next();
+    Lane lane = turns.element();
     K key = next().getKey();
     remove(lane, key);
     if (++takenInTurn == KEYS_PER_TURN) {
       takenInTurn = 0;
-      Map<K, V> rest = lanes.remove(lane);
-      if (rest != null) {
-        lanes.put(lane, rest);
+      if (!lane.keys.isEmpty()) {
+        turns.add(turns.remove());
       }
     }
     return key;
@@ -150,11 +178,11 @@ public final class FairQueue<K, V> {
 
   /** Returns the value of each lane's first key. */
   public Stream<V> firstValues() {
-    return lanes.values().stream().map(keys -> keys.values().iterator().next());
+    return turns.stream().map(lane -> lane.keys.values().iterator().next());
   }
 
   public Stream<V> values() {
-    return lanes.values().stream().flatMap(keys -> keys.values().stream());
+    return turns.stream().flatMap(lane -> lane.keys.values().stream());
   }
 
   public int size() {
@@ -166,7 +194,8 @@ public final class FairQueue<K, V> {
   }
 
   public void clear() {
-    lanes.clear();
+    tables.clear();
+    turns.clear();
     size = 0;
   }
 }

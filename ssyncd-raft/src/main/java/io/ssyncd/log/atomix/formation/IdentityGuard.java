@@ -18,12 +18,17 @@ import org.jspecify.annotations.Nullable;
  * connections are open. Thread-safe.
  */
 public final class IdentityGuard implements SubjectRouter {
+  private record Suffix(@Nullable ClusterIdentity identity, String text) {}
+
   private final String self;
   private final Membership membership;
   private final PeerStatePoller poller;
   private final LongAdder refusals = new LongAdder();
   private volatile boolean joined;
   private volatile @Nullable ClusterIdentity awaited;
+
+  /** Every message needs the suffix, and the identity rarely changes. */
+  private volatile Suffix lastSuffix = new Suffix(null, "");
 
   public IdentityGuard(String self, Membership membership, PeerStatePoller poller) {
     this.self = self;
@@ -46,9 +51,15 @@ public final class IdentityGuard implements SubjectRouter {
     return refusals.sum();
   }
 
+  @SuppressWarnings("ReferenceEquality") // An equal identity only renews the suffix.
   private String suffix(boolean hasJoined) {
     ClusterIdentity identity = hasJoined ? membership.identities().identity() : awaited;
-    return identity == null ? "" : "@" + identity.text();
+    Suffix known = lastSuffix;
+    if (known.identity() != identity) {
+      known = new Suffix(identity, identity == null ? "" : "@" + identity.text());
+      lastSuffix = known;
+    }
+    return known.text();
   }
 
   @Override
