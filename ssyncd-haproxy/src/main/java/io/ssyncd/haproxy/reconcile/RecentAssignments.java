@@ -4,10 +4,12 @@ import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.session.Bytes;
 import io.ssyncd.session.OpaqueKey;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
@@ -40,7 +42,8 @@ public final class RecentAssignments {
     long keepUntilMs;
   }
 
-  private final Map<OpaqueKey, History> histories = new HashMap<>();
+  /** Linked, so that a tick after a flood does not visit the empty buckets. */
+  private final Map<OpaqueKey, History> histories = new LinkedHashMap<>();
 
   /**
    * The keys that a full write has just added, with the time until which their moves are undone.
@@ -115,14 +118,19 @@ public final class RecentAssignments {
 
   /** Forgets what has settled, and returns the undone moves that may still prove necessary. */
   public List<StickEntry> onTick(long nowMs) {
-    histories.values().removeIf(each -> each.keepUntilMs <= nowMs);
+    List<StickEntry> moves = new ArrayList<>();
+    for (Iterator<History> each = histories.values().iterator(); each.hasNext(); ) {
+      History history = each.next();
+      StickEntry move = history.undoneMove;
+      if (history.keepUntilMs <= nowMs) {
+        each.remove();
+      } else if (move != null && nowMs - move.usedMs() < HEALTH_DELAY_MS) {
+        moves.add(move);
+      }
+    }
     size = histories.size();
     restoredKeys.values().removeIf(settledMs -> settledMs <= nowMs);
-    return histories.values().stream()
-        .map(each -> each.undoneMove)
-        .filter(Objects::nonNull)
-        .filter(move -> nowMs - move.usedMs() < HEALTH_DELAY_MS)
-        .toList();
+    return moves;
   }
 
   /** Thread-safe. */

@@ -76,7 +76,17 @@ public final class ChangeProposer {
   public record Outcome(Action action, Replicated replicated, boolean recorded, boolean refused) {}
 
   /** A proposal, and the change that was pending when it was taken. */
-  private record Sent(PendingChanges.Pending pending, StickChange change) {}
+  private record Sent(PendingChanges.Pending pending, StickChange change) {
+    OpaqueKey key() {
+      return change.entry().key();
+    }
+
+    /** Returns whether the key has not changed since. Every change creates a new instance. */
+    @SuppressWarnings("ReferenceEquality")
+    boolean isCurrent() {
+      return pending.change == change;
+    }
+  }
 
   private final MemberRuntime runtime;
   private final HaproxyConfig config;
@@ -457,7 +467,7 @@ public final class ChangeProposer {
     ProposalChannel current = Objects.requireNonNull(channel);
     long basis = current.basis();
     List<SessionRecord> records = new ArrayList<>();
-    Map<OpaqueKey, Sent> sent = new LinkedHashMap<>();
+    List<Sent> sent = new ArrayList<>();
     long dueNanos = takeNextRequest(current, records, sent);
     if (!records.isEmpty()) {
       var unused =
@@ -480,7 +490,7 @@ public final class ChangeProposer {
 
   /** Returns when the request's oldest change became due. */
   private synchronized long takeNextRequest(
-      ProposalChannel current, List<SessionRecord> records, Map<OpaqueKey, Sent> sent) {
+      ProposalChannel current, List<SessionRecord> records, List<Sent> sent) {
     long now = runtime.nanoTime();
     makeDue(schedule.takeDeferred(now, ADOPTION_DELAY_NANOS, /* all= */ false), now);
     long dueNanos = schedule.oldestDueNanos(now);
@@ -500,7 +510,7 @@ public final class ChangeProposer {
           continue;
         }
         changes.inFlight = true;
-        sent.put(key, new Sent(changes, changes.change));
+        sent.add(new Sent(changes, changes.change));
         StickEntry record = changes.left.isEmpty() && !mixed ? null : recordOf(key, entry.layout());
         StickChange change = PendingChanges.changeOf(changes, record);
         bytes += append(change.encode(), records);
@@ -535,28 +545,24 @@ public final class ChangeProposer {
   }
 
   private synchronized void onResponse(
-      Map<OpaqueKey, Sent> sent,
-      long dueNanos,
-      @Nullable Boolean applied,
-      @Nullable Throwable error) {
+      List<Sent> sent, long dueNanos, @Nullable Boolean applied, @Nullable Throwable error) {
     // A purge may have discarded a key's changes, and the key may have new ones.
-    sent.entrySet().removeIf(each -> pending.get(each.getKey()) != each.getValue().pending());
-    sent.forEach(
-        (key, each) -> {
-          PendingChanges.Pending changes = each.pending();
-          if (changes.missedWrite
-              && !(Boolean.TRUE.equals(applied) && changes.change.equals(each.change()))) {
-            listener.onOutdated(key);
-          }
-          changes.inFlight = false;
-          changes.missedWrite = false;
-        });
-    if (Boolean.TRUE.equals(applied)) {
+    sent.removeIf(each -> pending.get(each.key()) != each.pending());
+    boolean committed = Boolean.TRUE.equals(applied);
+    for (Sent each : sent) {
+      PendingChanges.Pending changes = each.pending();
+      if (changes.missedWrite && !(committed && each.isCurrent())) {
+        listener.onOutdated(each.key());
+      }
+      changes.inFlight = false;
+      changes.missedWrite = false;
+    }
+    if (committed) {
       schedule.onCommitted(dueNanos);
       sent.forEach(this::onCommitted);
     } else {
       log.debug("The leader did not commit {} changes.", sent.size(), error);
-      schedule.onFailed(dueNanos, sent.keySet(), runtime.nanoTime());
+      schedule.onFailed(dueNanos, sent.stream().map(Sent::key).toList(), runtime.nanoTime());
     }
     onProgress();
     setTimer();
@@ -572,7 +578,8 @@ public final class ChangeProposer {
     runtime.wakeAll(this);
   }
 
-  private void onCommitted(OpaqueKey key, Sent sent) {
+  private void onCommitted(Sent sent) {
+    OpaqueKey key = sent.key();
     PendingChanges.Pending changes = sent.pending();
     StickEntry entry = changes.change.entry();
     StickEntry record = recordOf(key, entry.layout());
@@ -581,7 +588,7 @@ public final class ChangeProposer {
       return;
     }
     boolean leftItsOwnServer = record != null && changes.left.contains(record.server());
-    if (!changes.change.equals(sent.change()) || leftItsOwnServer) {
+    if (!sent.isCurrent() || leftItsOwnServer) {
       if (leftItsOwnServer || !entry.hasSameDecisionsAs(sent.change().entry())) {
         schedule.add(key, now, now);
       } else {

@@ -87,14 +87,19 @@ public final class DirectMessage {
     return Arrays.copyOf(to.put(items.toByteArray()).array(), to.position());
   }
 
-  /** Reads the table and the key of an item, and throws like {@link Varint#read}. */
-  static OpaqueKey readKey(ByteBuffer from, @Nullable OpaqueKey previous) {
-    Bytes name =
-        Bytes.read(from, Varint.read(from, 0, Scope.MAX_NAME_BYTES, "a table name's length"));
+  /**
+   * Reads the table and the key of an item, and throws like {@link Varint#read}.
+   *
+   * @param likely is reused if the item names this table
+   */
+  static OpaqueKey readKey(ByteBuffer from, @Nullable OpaqueKey previous, @Nullable Scope likely) {
+    String name =
+        Bytes.read(from, Varint.read(from, 0, Scope.MAX_NAME_BYTES, "a table name's length"))
+            .latin1();
     Scope scope =
-        name.length() == 0 && previous != null
+        name.isEmpty() && previous != null
             ? previous.scope()
-            : new Scope(Kind.HAPROXY, name.latin1());
+            : likely != null && likely.name().equals(name) ? likely : new Scope(Kind.HAPROXY, name);
     return new OpaqueKey(scope, Varint.readBytes(from));
   }
 }

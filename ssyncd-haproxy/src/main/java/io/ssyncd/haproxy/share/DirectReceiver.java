@@ -94,7 +94,7 @@ public final class DirectReceiver {
         member, new Position(stream, receivedOf(member, stream) == number - 1 ? number : -1));
     long aheadMs = proposer.clusterTimeOf(0);
     for (OpaqueKey key = null; from.hasRemaining(); ) {
-      key = DirectMessage.readKey(from, key);
+      key = DirectMessage.readKey(from, key, lastReplicated);
       long usedMs =
           Math.min(Varint.read(from) - aheadMs, config.nowMs() + LocalEntry.CLOCK_JITTER_MS);
       long assignedMs = usedMs - Varint.read(from);
@@ -135,7 +135,7 @@ public final class DirectReceiver {
   private synchronized void receiveUses(ByteBuffer from) {
     long aheadMs = proposer.clusterTimeOf(0);
     for (OpaqueKey key = null; from.hasRemaining(); ) {
-      key = DirectMessage.readKey(from, key);
+      key = DirectMessage.readKey(from, key, lastReplicated);
       long usedMs = Math.min(Varint.read(from) - aheadMs, config.nowMs());
       long[] known = uses.get(key);
       if (known == null ? uses.size() < config.maxEntries() : usedMs > known[0]) {
