@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.share;
 
+import com.google.common.primitives.Longs;
 import io.ssyncd.log.concurrent.Backoff;
 import io.ssyncd.log.concurrent.FairQueue;
 import io.ssyncd.node.peer.ProposalChannel;
@@ -29,7 +30,14 @@ final class ProposalSchedule {
   private static final long BUSY_INTERVAL_NANOS = Duration.ofMillis(20).toNanos();
 
   private static final int MIN_KEYS_WHEN_BUSY = 16;
-  private static final long FLOOD_INTERVAL_NANOS = Duration.ofMillis(40).toNanos();
+
+  /**
+   * In a flood, each key lengthens the pause after its request. The pause thus reaches its limit
+   * only above 4,000 keys a second, where the commits would otherwise take a tenth of the CPU time.
+   */
+  private static final long FLOOD_NANOS_PER_KEY = 250_000;
+
+  private static final long MAX_FLOOD_INTERVAL_NANOS = Duration.ofMillis(80).toNanos();
 
   /** Keys whose proposals all become due when the first of them has waited for the interval. */
   private static final class Deferred {
@@ -154,7 +162,11 @@ final class ProposalSchedule {
 
   void onSent(long dueNanos, int keys, boolean flood, long nowNanos) {
     inFlight.add(dueNanos);
-    long busyNanos = flood ? FLOOD_INTERVAL_NANOS : BUSY_INTERVAL_NANOS;
+    long busyNanos =
+        flood
+            ? Longs.constrainToRange(
+                keys * FLOOD_NANOS_PER_KEY, BUSY_INTERVAL_NANOS, MAX_FLOOD_INTERVAL_NANOS)
+            : BUSY_INTERVAL_NANOS;
     notBeforeNanos =
         nowNanos
             + (keys >= MIN_KEYS_WHEN_BUSY && due.isEmpty()
