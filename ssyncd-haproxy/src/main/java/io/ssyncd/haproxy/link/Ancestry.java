@@ -165,17 +165,17 @@ final class Ancestry {
 
   /**
    * A HAProxy that started empty after an unban has not missed it, so its ban of that client is a
-   * new one. Only a ban that has not been used since the start can stem from an outdated replica.
+   * new one. If it has not been used since the start, an interrupted restore has written it.
    */
   private Base baseWithoutVersion(StickEntry local) {
-    StickEntry record =
-        fallback.equals(Base.UNKNOWN) && member.proposer.hasReplica()
-            ? member.proposer.recordOf(local.key(), local.layout())
-            : null;
+    ProxyStart start = member.start.provenEmpty();
+    if (start == null || !fallback.equals(Base.UNKNOWN) || !member.proposer.isCaughtUp()) {
+      return fallback;
+    }
+    StickEntry record = member.proposer.recordOf(local.key(), local.layout());
     if (record == null || record.latestVersion() == 0 || !local.layout().accepts(record)) {
       return fallback;
     }
-    ProxyStart start = member.start.current();
     long decidedMs = record.latestVersion() - member.proposer.clusterTimeOf(0);
     boolean usedSinceStart =
         local.usedMs() == StickEntry.UNKNOWN_TIME || !start.isAfter(local.usedMs());

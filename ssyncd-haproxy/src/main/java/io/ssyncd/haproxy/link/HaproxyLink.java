@@ -190,8 +190,7 @@ public final class HaproxyLink implements SessionSource, AutoCloseable {
           || (tables.process.lackedTransfer
               && previous.process.started != null
               && !section.transferStarted())) {
-        member.start.onUnknownProcess(
-            admin.isFilled(), section.transferComplete(), process.uptime());
+        member.start.onUnknownProcess(admin.isFilled(), section, process.uptime());
       }
       return section.remotePeers() == 1;
     } catch (IOException e) {

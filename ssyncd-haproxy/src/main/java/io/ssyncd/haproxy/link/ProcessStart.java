@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.link;
 
+import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.runtime.MemberRuntime;
@@ -26,6 +27,9 @@ public final class ProcessStart {
   private final ProxyStart.Factory starts;
   private volatile ProxyStart start;
 
+  /** The start of a process that had neither inherited nor been given entries when it was found. */
+  private volatile @Nullable ProxyStart provenEmpty;
+
   ProcessStart(MemberRuntime runtime, HaproxyConfig config) {
     this.config = config;
     this.starts = new ProxyStart.Factory(config.clock(), config::nowMs);
@@ -42,12 +46,19 @@ public final class ProcessStart {
   }
 
   /** Dates a HAProxy that may have started before the daemon, or while the daemon was paused. */
-  void onUnknownProcess(boolean filled, boolean reloaded, Duration uptime) {
+  void onUnknownProcess(boolean filled, AdminSocket.PeersSection peers, Duration uptime) {
+    provenEmpty = null;
     if (filled) {
       start = starts.none();
-    } else if (!reloaded && uptime.compareTo(MIN_UPTIME) >= 0) {
+    } else if (!peers.transferComplete() && uptime.compareTo(MIN_UPTIME) >= 0) {
       start = starts.ago(uptime.toMillis());
+      provenEmpty = peers.transferStarted() || peers.remotePeers() > 1 ? null : start;
     }
+  }
+
+  /** Unlike {@link #current}, this is never an estimate. */
+  @Nullable ProxyStart provenEmpty() {
+    return provenEmpty;
   }
 
   /** See {@link Reconciler.Facts#isProvisional}. */

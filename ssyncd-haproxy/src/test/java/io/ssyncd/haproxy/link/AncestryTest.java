@@ -123,6 +123,23 @@ class AncestryTest {
   }
 
   @Test
+  void aBanAfterAPowerLossIsJudgedOnlyByACurrentReplica() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000; lift on a; wait 2000");
+    cluster.balancer("b").losePower();
+    cluster.run(
+        "wait 6000; set server=web1 gpt0=1 on b; ban on a; wait 2000; lift on a; wait 2000");
+    cluster.run("use on b; isolate b; start b; wait 2000; heal; wait 2000; expect gpt0=0 on all");
+  }
+
+  @Test
+  void aBanThatAnAbortedTransferHasDeliveredStaysLifted() {
+    cluster.run("commit server=web1 gpt0=1; wait 2000; lift on a; wait 2000");
+    cluster.balancer("b").losePower();
+    cluster.balancer("b").transferStarted = true;
+    cluster.run("wait 6000; ban on b; start b; wait 2000; expect server=web1 gpt0=0 on all");
+  }
+
+  @Test
   void aZeroAfterAPowerLossLiftsNoBan() {
     cluster.run("commit server=web1 gpt0=1; wait 2000");
     cluster.balancer("b").losePower();

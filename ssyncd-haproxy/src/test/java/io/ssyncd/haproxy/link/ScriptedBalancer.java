@@ -4,6 +4,7 @@ import static io.ssyncd.haproxy.peers.TestEntries.KEY;
 import static io.ssyncd.haproxy.peers.TestEntries.SCOPE;
 
 import io.ssyncd.haproxy.admin.AdminAddress;
+import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.TableDefinition;
@@ -75,6 +76,9 @@ public final class ScriptedBalancer
   /** When the host booted, or null if that was long ago. */
   Long bootMs;
 
+  /** Whether a reload since that boot has transferred a part of the entries. */
+  boolean transferStarted;
+
   ScriptedBalancer(ScriptedCluster cluster, String name) {
     this.cluster = cluster;
     this.name = name;
@@ -109,7 +113,9 @@ public final class ScriptedBalancer
     link.member.peers = this;
     if (bootMs != null) {
       link.member.start.onUnknownProcess(
-          /* filled= */ false, /* reloaded= */ false, Duration.ofMillis(cluster.nowMs() - bootMs));
+          /* filled= */ false,
+          new AdminSocket.PeersSection("ssyncd", transferStarted, /* transferComplete= */ false, 1),
+          Duration.ofMillis(cluster.nowMs() - bootMs));
     }
     link.open(this);
     running = true;
