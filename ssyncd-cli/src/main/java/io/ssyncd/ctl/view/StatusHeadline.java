@@ -92,15 +92,17 @@ final class StatusHeadline {
     if (status.toWarnings().stream()
         .map(WarningGroups::originalCodeOf)
         .anyMatch(HostWarning.DISK_FULL.code()::equals)) {
-      return "This member replicates no changes. Another member's disk is full, so that member"
+      return "This member commits no changes. Another member's disk is full, so that member"
           + " does not vote. The warnings below name it.";
     }
     if (status.toWarnings().stream().anyMatch(StatusHeadline::isOutside)) {
-      return "This member replicates no changes. A member cannot vote yet, or its peers refuse it."
+      return "This member commits no changes. A member cannot vote yet, or its peers refuse it."
           + " The warnings below say what it waits for.";
     }
-    return "This member replicates no changes. "
-        + (status.isActiveActive() ? "A new client keeps its server on one balancer only. " : "")
+    return "This member commits no changes. "
+        + (status.isActiveActive()
+            ? "Balancers that reach each other still share new entries, bans and counts. "
+            : "")
         + (StatusSummary.enoughVotersAreReachable(status)
             ? "Enough voters respond, but this member has no working leader. If this persists,"
                 + " check that the other members can connect to this member's cluster port."

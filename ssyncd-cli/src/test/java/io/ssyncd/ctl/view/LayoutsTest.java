@@ -278,7 +278,7 @@ class LayoutsTest {
   void statusSuggestsLikelyCauseWhenQuorumIsLost() {
     ObjectNode status = readyStatus().put("quorum", false);
     assertThat(headline(status, ExitCode.NO_QUORUM))
-        .startsWith("NO QUORUM")
+        .startsWith("NO QUORUM: This member commits no changes.")
         .contains("cluster port");
     member(status, 1).put("reachable", false);
     member(status, 2).put("reachable", false);

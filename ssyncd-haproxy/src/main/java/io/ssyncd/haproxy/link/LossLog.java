@@ -24,7 +24,7 @@ final class LossLog {
     NEARLY_FULL("the table was nearly full and may have evicted them"),
     SIZE_UNKNOWN("it cannot rule out an eviction without a working admin socket"),
     NEW_PROCESS("HAProxy or the daemon has just started or reloaded"),
-    IN_USE("another balancer still uses them"),
+    IN_USE("another balancer still has them"),
     UNCONFIRMED(
         "not every balancer confirmed the same loss within "
             + ClearedEntries.WINDOW_MS / 1000

@@ -217,7 +217,7 @@ class ClearTableTest {
     first.command(unban);
     awaitPendingLosses(0, 1);
     second.visit(List.of("pardoned"));
-    awaitLog(0, "another balancer still uses them");
+    awaitLog(0, "another balancer still has them");
     awaitBan("bans", "pardoned");
     second.command(unban);
     awaitNoReplicatedBan("pardoned");
