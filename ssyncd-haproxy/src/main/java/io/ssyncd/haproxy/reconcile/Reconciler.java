@@ -136,8 +136,11 @@ public final class Reconciler {
           replicated.voided()
               || isDeleted(base, replicated)
               || (change.base().replicated() && !replicated.hasEvicted(base));
+      // A use before the deletion protects no session, whether or not a daemon has seen it.
       boolean idle =
-          !change.live() && local.usedMs() <= base.usedMs() + LocalEntry.TIME_TOLERANCE_MS;
+          !change.live()
+              && (local.usedMs() <= base.usedMs() + LocalEntry.TIME_TOLERANCE_MS
+                  || (isDeleted(base, replicated) && isDeleted(local, replicated)));
       if (deleted && (idle || local.mayBeBan() || replicated.hasPurged(base))) {
         return ERASE;
       }

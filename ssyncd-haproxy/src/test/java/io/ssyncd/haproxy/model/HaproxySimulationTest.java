@@ -135,12 +135,13 @@ class HaproxySimulationTest {
   }
 
   /**
-   * In these histories, a returning daemon's first write follows a {@code clear table}, or a late
-   * use arrives while the daemon looks for cleared entries.
+   * In these histories, a returning daemon's first write follows a {@code clear table}, a late use
+   * arrives while the daemon looks for cleared entries, or the daemon finds a use from before the
+   * deletion.
    */
   @ParameterizedTest
   @Tag("haproxy")
-  @CsvSource({"111, false", "166, true", "198, true"})
+  @CsvSource({"111, false", "166, true", "198, true", "889, false"})
   void clearTableSurvivesADaemonsStart(long seed, boolean activeActive) {
     History.Result result =
         History.run(seed, new HaproxyProxies(activeActive), /* withTrace= */ false);

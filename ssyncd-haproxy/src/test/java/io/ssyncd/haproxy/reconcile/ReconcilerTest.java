@@ -171,6 +171,14 @@ class ReconcilerTest {
   }
 
   @Test
+  void aUseWithoutADaemonKeepsASessionOnlyIfItFollowsTheDeletion() {
+    String outage = ASSIGNED + "stop b; wait 5000; ";
+    inBothModes(outage + "use on b; wait 2000; delete; start b; wait 2000; expect none on all");
+    inBothModes(
+        outage + "delete; wait 2000; use on b; start b; wait 2000; expect server=web1 on all");
+  }
+
+  @Test
   void aNewBanSurvivesAConcurrentDeletion() {
     withAndWithoutExpire(
         ASSIGNED + "isolate b; ban on b; delete; heal; wait 2000; expect gpt0=1 on all");
