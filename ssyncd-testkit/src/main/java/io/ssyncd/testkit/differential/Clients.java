@@ -458,10 +458,22 @@ final class Clients {
     return active && site.hasSummedLimit();
   }
 
-  /** Returns the requests that may race with a change of the client's ban. */
-  private List<Probe> refreshes(List<Integer> balancers, int client) {
-    return active && !limit().countsRequests()
-        ? balancers.stream().map(balancer -> limitedRequest(balancer, client)).toList()
+  /**
+   * Returns the requests that may race with a change of the client's ban. They must not create the
+   * entry, because HAProxy lets any peer's new entry overwrite a ban that it has not reported yet.
+   */
+  private List<Probe> refreshes(List<Integer> balancers, int client) throws IOException {
+    boolean mayRace = active && !limit().countsRequests();
+    for (int balancer : balancers) {
+      mayRace =
+          mayRace
+              && testbed
+                  .ssyncd
+                  .get(balancer)
+                  .hasEntry(files.name(limit().table()), limitKey(client));
+    }
+    return mayRace
+        ? balancers.stream().map(each -> limitedRequest(each, client)).toList()
         : List.of();
   }
 
