@@ -104,7 +104,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
     }
     if (config.activeActive() && lag().compareTo(Readiness.MAX_DELAY) > 0) {
       return Readiness.catchingUp(
-          "the other balancers have not received this one's newest entries", 0, Duration.ZERO);
+          "this balancer's newest entries are not committed yet", 0, Duration.ZERO);
     }
     // The node reports a refill only after the time that it allows for a reload.
     return sink.hasLostEntries(tables) || (link.isRefilling() && state.count(Kind.HAPROXY) > 0)

@@ -60,8 +60,10 @@ public final class UnbanCommand extends BaseCommand {
     StringBuilder out = new StringBuilder("deleted ");
     out.append(PurgeCommand.formatRecordCounts(result.scopes(), "replicated record")).append('\n');
     if (result.scopes().isEmpty()) {
-      out.append("No replicated record had this key, so only counters and unreplicated entries")
-          .append(" were removed. If the client is banned, check its key with ssyncdctl find.\n");
+      out.append("No replicated record had this key. Its counters and unreplicated entries,")
+          .append(
+              " if any, were removed. If the client is banned, check its key with ssyncdctl"
+                  + " find.\n");
     }
     PurgeCommand.appendListIfNotEmpty(out, result.tables(), "Tables: ");
     PurgeCommand.appendListIfNotEmpty(out, result.done(), "Removed on: ");

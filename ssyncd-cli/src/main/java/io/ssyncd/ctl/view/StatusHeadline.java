@@ -101,7 +101,7 @@ final class StatusHeadline {
     }
     return "This member commits no changes. "
         + (status.isActiveActive()
-            ? "Balancers that reach each other still share new entries, bans and counts. "
+            ? "Running daemons that reach each other still share new entries, bans and counts. "
             : "")
         + (StatusSummary.enoughVotersAreReachable(status)
             ? "Enough voters respond, but this member has no working leader. If this persists,"
