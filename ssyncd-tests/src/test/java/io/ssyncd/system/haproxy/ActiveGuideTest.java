@@ -330,7 +330,7 @@ class ActiveGuideTest {
         await().until(() -> check(member, "/ready?quorum").status() == 503);
       }
       assertAllKeepServing();
-      assertThat(ctl(follower, 2, "status")).contains("keeps its server");
+      assertThat(ctl(follower, 2, "status")).contains("commits no changes");
 
       ctl(follower, 0, "maintenance", "on");
       awaitServing(allBut(follower));
