@@ -284,6 +284,13 @@ final class EntryReconciler implements Reconciler.Facts {
       return false;
     }
     Action.Effect effect = outcome.action().effect();
+    if ((effect == Action.Effect.CONFIRM_LOSS || effect == Action.Effect.CONFIRM_LOSS_AND_WRITE)
+        && lost.local().hasTime()
+        && held.latestVersion()
+            > proposer.clusterTimeOf(entry.usedMs() + LocalEntry.CLOCK_JITTER_MS)) {
+      // A new ban with the values of the cleared one was not written, because the mirror had them.
+      effect = Action.Effect.WRITE;
+    }
     StickEntry version = held.withUsedMs(Math.max(held.usedMs(), entry.usedMs()));
     boolean counts =
         effect != Action.Effect.WRITE

@@ -179,6 +179,13 @@ class ReconcilerTest {
   }
 
   @Test
+  void aNewBanIsRestoredWhereItsClearedPredecessorWasStillMirrored() {
+    withAndWithoutExpire(
+        "ban on a; wait 2000; lose on c as CLEARED; pause b; wait 500; ban on c; wait 50;"
+            + " lose on b as CLEARED; resume b; expect gpt0=1 on all");
+  }
+
+  @Test
   void aNewBanSurvivesAConcurrentDeletion() {
     withAndWithoutExpire(
         ASSIGNED + "isolate b; ban on b; delete; heal; wait 2000; expect gpt0=1 on all");
