@@ -286,9 +286,11 @@ final class EntryReconciler implements Reconciler.Facts {
     Action.Effect effect = outcome.action().effect();
     if ((effect == Action.Effect.CONFIRM_LOSS || effect == Action.Effect.CONFIRM_LOSS_AND_WRITE)
         && lost.local().hasTime()
+        && held.usedMs() > entry.usedMs() + LocalEntry.CLOCK_JITTER_MS
         && held.latestVersion()
             > proposer.clusterTimeOf(entry.usedMs() + LocalEntry.CLOCK_JITTER_MS)) {
       // A new ban with the values of the cleared one was not written, because the mirror had them.
+      // Its version alone proves nothing, because a wrong guess of the time can have set it.
       effect = Action.Effect.WRITE;
     }
     StickEntry version = held.withUsedMs(Math.max(held.usedMs(), entry.usedMs()));

@@ -148,6 +148,15 @@ class HaproxySimulationTest {
     assertThat(result.failure()).isNull();
   }
 
+  /** In this history, a ban gets a version in the future, and is then cleared on all balancers. */
+  @Test
+  @Tag("haproxy")
+  void banWithAVersionFromAWrongClockCanBeCleared() {
+    History.Result result =
+        History.run(3, new HaproxyProxies(/* activeActive= */ true), /* withTrace= */ false);
+    assertThat(result.failure()).isNull();
+  }
+
   /** In this history, a follower proposes a new client shortly after the clocks have stepped. */
   @Test
   @Tag("haproxy")
