@@ -65,6 +65,11 @@ final class EntryReconciler implements Reconciler.Facts {
     return stuck ? Math.min(limitMs, MAX_UNCOMMITTED_USE_WHILE_STUCK_MS) : limitMs;
   }
 
+  @Override
+  public long clusterTimeOf(long localMs) {
+    return proposer.clusterTimeOf(localMs);
+  }
+
   /**
    * @param record null to look it up
    * @return null if the record does not fit the local table, which must then not change it
@@ -284,15 +289,6 @@ final class EntryReconciler implements Reconciler.Facts {
       return false;
     }
     Action.Effect effect = outcome.action().effect();
-    if ((effect == Action.Effect.CONFIRM_LOSS || effect == Action.Effect.CONFIRM_LOSS_AND_WRITE)
-        && lost.local().hasTime()
-        && held.usedMs() > entry.usedMs() + LocalEntry.CLOCK_JITTER_MS
-        && held.latestVersion()
-            > proposer.clusterTimeOf(entry.usedMs() + LocalEntry.CLOCK_JITTER_MS)) {
-      // A new ban with the values of the cleared one was not written, because the mirror had them.
-      // Its version alone proves nothing, because a wrong guess of the time can have set it.
-      effect = Action.Effect.WRITE;
-    }
     StickEntry version = held.withUsedMs(Math.max(held.usedMs(), entry.usedMs()));
     boolean counts =
         effect != Action.Effect.WRITE

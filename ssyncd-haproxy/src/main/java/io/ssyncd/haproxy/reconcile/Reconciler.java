@@ -36,6 +36,9 @@ public final class Reconciler {
 
     /** Returns by how much a use may follow the replicated entry's without being committed. */
     long maxUncommittedUseMs(StickEntry entry);
+
+    /** Converts a time of use to the cluster time, in which versions are given. */
+    long clusterTimeOf(long localMs);
   }
 
   private static final Action NOTHING = Action.of(Action.Effect.KEEP, null);
@@ -289,7 +292,8 @@ public final class Reconciler {
   private Action judgeLoss(Observation.Lost lost, StickEntry held) {
     LocalEntry local = lost.local();
     boolean changedSince =
-        !held.hasSameDecisionsAs(local.entry()) && !local.entry().hasUnknownServer();
+        (!held.hasSameDecisionsAs(local.entry()) && !local.entry().hasUnknownServer())
+            || hasLaterDecision(held, local);
     boolean usedSince =
         local.hasTime() && held.usedMs() > local.entry().usedMs() + LocalEntry.TIME_TOLERANCE_MS;
     boolean alone =
@@ -318,5 +322,17 @@ public final class Reconciler {
                           : Action.Effect.CONFIRM_LOSS;
         };
     return Action.of(effect, held);
+  }
+
+  /**
+   * Detects a decision that repeats the local values, such as a second ban. A later version alone
+   * proves nothing, because a wrong guess of the cluster time can have set it.
+   */
+  private boolean hasLaterDecision(StickEntry held, LocalEntry local) {
+    if (!local.hasTime()) {
+      return false;
+    }
+    long usedMs = local.entry().usedMs() + LocalEntry.CLOCK_JITTER_MS;
+    return held.usedMs() > usedMs && held.latestVersion() > facts.clusterTimeOf(usedMs);
   }
 }
