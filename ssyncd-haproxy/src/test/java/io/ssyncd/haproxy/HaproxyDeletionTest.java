@@ -55,17 +55,26 @@ class HaproxyDeletionTest extends HaproxyFixture {
     counterInterval = Duration.ofMinutes(1);
     Balancer leader = start(sticky(HaproxyProcess.DEFAULT_TABLE + " store gpc0")).lead();
     populate(leader);
+    // A first count is a ban, which is proposed at once. Only a later one is deferred.
     leader.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpc0 1");
+    await(() -> replicatedData(CLIENTS.get(0)).contains("gpc0=1"));
+    leader.commitAll();
+    leader.haproxy.command("set table shop key " + CLIENTS.get(0) + " data.gpc0 2");
+    await(() -> leader.link().member.proposer.hasPendingChange(key(CLIENTS.get(0))));
     leader.readAll();
+    assertThat(replicatedData(CLIENTS.get(0))).contains("gpc0=1");
     // A ban in the same millisecond as the previous version is dated one millisecond later.
     long readMs = System.currentTimeMillis();
     await(() -> System.currentTimeMillis() > readMs + 2);
     cluster.recordClearOrPurgeTime(SHOP, System.currentTimeMillis());
     cluster.offer(new Mutation.ClearScope(SHOP));
+    leader.endpoint.clear(Set.of());
     leader.commitAll();
     leader.link().stop();
 
     assertThat(recordCount()).isZero();
+    assertThat(leader.haproxy.command("show table shop"))
+        .doesNotContainPattern("server_key=[abc]|gpc0=[12]");
   }
 
   @Test
