@@ -10,6 +10,8 @@ import io.ssyncd.haproxy.monitor.LocalServicesFile;
 import io.ssyncd.haproxy.peers.KeyType;
 import io.ssyncd.haproxy.reconcile.StickChange;
 import io.ssyncd.haproxy.share.DirectMessage;
+import io.ssyncd.haproxy.socket.ClusterCommands;
+import io.ssyncd.haproxy.socket.ClusterSocket;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.node.Figure;
 import io.ssyncd.node.NodeStatus;
@@ -34,12 +36,14 @@ import io.ssyncd.source.readiness.ReadinessPoller;
 import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.nio.BufferUnderflowException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -55,8 +59,20 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
   private final BalancerMonitor monitor;
   private final HaproxySink sink;
   private final ReadinessPoller tableCheck;
+  private final MemberRuntime runtime;
+  private final @Nullable Path socketPath;
+  private volatile @Nullable ClusterSocket socket;
 
-  HaproxyEndpoint(MemberRuntime runtime, HaproxyConfig config, LocalServicesFile localServices) {
+  /**
+   * @param socketPath the path of the cluster socket, or null for none
+   */
+  HaproxyEndpoint(
+      MemberRuntime runtime,
+      HaproxyConfig config,
+      LocalServicesFile localServices,
+      @Nullable Path socketPath) {
+    this.runtime = runtime;
+    this.socketPath = socketPath;
     this.config = config;
     link = new HaproxyLink(runtime, config);
     monitor = new BalancerMonitor(runtime, config, link, localServices);
@@ -122,6 +138,18 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
     monitor.admin.setPeers(peers);
     monitor.exchange.setPeers(peers);
     link.setPeers(peers);
+    if (socketPath != null) {
+      socket =
+          new ClusterSocket(runtime, socketPath, config, link, peers, monitor::setSocketWarning);
+    }
+  }
+
+  @Override
+  public CompletableFuture<byte[]> respondAsync(String member, byte[] request) {
+    ClusterSocket open = socket;
+    return open != null && request.length > 0 && request[0] == ClusterCommands.REQUEST_TYPE
+        ? open.respond(request)
+        : CompletableFuture.completedFuture(respond(member, request));
   }
 
   @Override
@@ -133,6 +161,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
       case CounterExchange.REQUEST_TYPE -> link.counterExchange().respond(member, request);
       case DirectMessage.PROBE -> link.member.receiver.respond(member, request);
       case LossPoll.REQUEST_TYPE -> link.voteOnLosses(request);
+      case ClusterCommands.REQUEST_TYPE -> new byte[0];
       default -> monitor.exchange.respond(request);
     };
   }
@@ -292,6 +321,7 @@ final class HaproxyEndpoint implements ActiveActiveEndpoint, ClientPorts.Source 
 
   @Override
   public void close() {
+    Optional.ofNullable(socket).ifPresent(ClusterSocket::close);
     tableCheck.close();
     link.close();
   }

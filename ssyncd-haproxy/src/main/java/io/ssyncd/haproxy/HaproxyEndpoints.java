@@ -1,6 +1,7 @@
 package io.ssyncd.haproxy;
 
 import io.ssyncd.haproxy.admin.TableCommands;
+import io.ssyncd.haproxy.link.ClientKeys;
 import io.ssyncd.haproxy.link.HaproxyLink;
 import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.monitor.AdminClient;
@@ -39,6 +40,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -50,39 +52,48 @@ public final class HaproxyEndpoints implements EndpointFactory {
   private final MemberRuntime runtime;
   private final HaproxyConfig config;
 
-  private final List<OverrideConfig> overrides;
   private final @Nullable Path dataDirectory;
+  private final @Nullable Path clusterSocket;
 
   public HaproxyEndpoints(MemberRuntime runtime, HaproxyConfig config) {
-    this(runtime, config, List.of(), null);
-  }
-
-  HaproxyEndpoints(
-      MemberRuntime runtime,
-      HaproxyConfig config,
-      List<OverrideConfig> overrides,
-      @Nullable Path dataDirectory) {
-    this.runtime = runtime;
-    this.dataDirectory = dataDirectory;
-    this.config = config;
-    this.overrides = List.copyOf(overrides);
+    this(runtime, config, null, null);
   }
 
   /**
-   * Returns the factories for this HAProxy's run-time changes, whether or not they are selected.
+   * @param clusterSocket null for no such socket
    */
+  public HaproxyEndpoints(
+      MemberRuntime runtime,
+      HaproxyConfig config,
+      @Nullable Path dataDirectory,
+      @Nullable Path clusterSocket) {
+    this.runtime = runtime;
+    this.config = config;
+    this.dataDirectory = dataDirectory;
+    this.clusterSocket = clusterSocket;
+  }
+
+  /** Returns a factory with the default cluster socket, unless this one has another. */
+  public HaproxyEndpoints withClusterSocketBeside(Path controlSocket) {
+    return clusterSocket != null
+        ? this
+        : new HaproxyEndpoints(
+            runtime, config, dataDirectory, HaproxySection.defaultClusterSocket(controlSocket));
+  }
+
+  /** Returns the factories for this HAProxy's overrides, which need a data directory. */
   public List<OverrideEndpoints> overrideFactories() {
+    Path directory = Objects.requireNonNull(dataDirectory).resolve("haproxy");
     return Arrays.stream(OverrideKind.values())
         .map(
             kind ->
-                new OverrideEndpoints(
-                    runtime,
+                new OverrideConfig(
                     kind,
-                    overrides.stream()
-                        .filter(each -> each.descriptor().equals(kind))
-                        .findFirst()
-                        .orElse(null),
-                    this))
+                    config.adminSocket(),
+                    config.perHostAddresses(),
+                    directory,
+                    config.connector()))
+        .map(its -> new OverrideEndpoints(runtime, its))
         .toList();
   }
 
@@ -97,7 +108,8 @@ public final class HaproxyEndpoints implements EndpointFactory {
 
   @Override
   public Endpoint open(Feed feed) {
-    return new HaproxyEndpoint(runtime, config, new LocalServicesFile(dataDirectory));
+    return new HaproxyEndpoint(
+        runtime, config, new LocalServicesFile(dataDirectory), clusterSocket);
   }
 
   /**

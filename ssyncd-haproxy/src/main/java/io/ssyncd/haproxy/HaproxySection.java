@@ -6,8 +6,6 @@ import static io.ssyncd.haproxy.table.HaproxyConfig.ACTIVE_STANDBY;
 import com.google.common.net.InetAddresses;
 import io.ssyncd.haproxy.admin.AdminAddress;
 import io.ssyncd.haproxy.admin.AdminSocketFinder;
-import io.ssyncd.haproxy.override.OverrideConfig;
-import io.ssyncd.haproxy.override.OverrideKind;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.log.net.HostPort;
@@ -28,8 +26,8 @@ import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
@@ -37,6 +35,7 @@ import java.util.regex.Pattern;
 public final class HaproxySection {
 
   private static final String DEFAULT_PEER = "/var/lib/haproxy/peers.sock";
+  private static final Path DEFAULT_CLUSTER_SOCKET = Path.of("/run/ssyncd/haproxy.sock");
   private static final Pattern NAME = Pattern.compile("\\p{Graph}{1,255}");
 
   /** The kernel limits the path of a Unix socket to 108 bytes, and the JDK uses two of them. */
@@ -81,6 +80,14 @@ public final class HaproxySection {
               + " By default, ssyncd takes it from the running HAProxy's configuration, or else"
               + " tries /run/haproxy/admin.sock. Set it for a TCP socket, or if HAProxy's files"
               + " are not visible to the daemon.");
+  private static final Setting<Optional<Path>> CLUSTER_SOCKET =
+      SETTINGS.add(
+          Setting.path("cluster-socket", DEFAULT_CLUSTER_SOCKET.toString())
+              .optional()
+              .withDefaultText(DEFAULT_CLUSTER_SOCKET.toString()),
+          "Sets the Unix socket whose HAProxy commands apply on all balancers. It gets the owner,"
+              + " group and mode of HAProxy's admin socket. If control.socket is outside"
+              + " /run/ssyncd, the default is that path with .haproxy appended.");
   private static final Setting<List<String>> PER_HOST_ADDRESSES =
       SETTINGS.add(
           patterns("per-host-addresses"),
@@ -92,12 +99,6 @@ public final class HaproxySection {
           "Lists glob patterns for the backends whose health is not compared between the balancers."
               + " Such a backend never withdraws a balancer or moves the VIP, unless a probe"
               + " depends on it.");
-
-  static {
-    for (OverrideKind kind : OverrideKind.values()) {
-      SETTINGS.add(overrideSetting(kind), kind.settingHelpText());
-    }
-  }
 
   private static final Setting<Duration> INTERVAL =
       SETTINGS.add(
@@ -149,20 +150,12 @@ public final class HaproxySection {
       PEER_NAME.reject(section, "must be HAProxy's localpeer, which contains no spaces");
     }
     MapGlobs perHostAddresses = new MapGlobs(PER_HOST_ADDRESSES.read(section));
-    List<OverrideConfig> overrides = new ArrayList<>();
-    for (OverrideKind kind : OverrideKind.values()) {
-      List<String> patterns = overrideSetting(kind).read(section);
-      if (!patterns.isEmpty()) {
-        overrides.add(
-            new OverrideConfig(
-                kind,
-                adminSocket,
-                new MapGlobs(patterns),
-                perHostAddresses,
-                dataDirectory.resolve("haproxy"),
-                runtime::now,
-                Connector.system()));
-      }
+    Optional<Path> clusterSocket = CLUSTER_SOCKET.read(section);
+    if (clusterSocket
+        .map(UnixDomainSocketAddress::of)
+        .filter(path -> path.equals(peer) || configuredSocket.equals(Optional.of(path)))
+        .isPresent()) {
+      CLUSTER_SOCKET.reject(section, "must not be a socket of HAProxy itself");
     }
     return new HaproxyEndpoints(
         runtime,
@@ -180,14 +173,15 @@ public final class HaproxySection {
             maxEntries,
             runtime.hostClock(),
             Connector.system()),
-        overrides,
-        dataDirectory);
+        dataDirectory,
+        clusterSocket.orElse(null));
   }
 
-  private static Setting<List<String>> overrideSetting(OverrideKind kind) {
-    return kind.allowsBlanksInNames()
-        ? Setting.list(kind.settingKey())
-        : patterns(kind.settingKey());
+  /** A name that derives from the daemon's own socket cannot be HAProxy's, or another daemon's. */
+  static Path defaultClusterSocket(Path controlSocket) {
+    return Objects.equals(controlSocket.getParent(), DEFAULT_CLUSTER_SOCKET.getParent())
+        ? DEFAULT_CLUSTER_SOCKET
+        : Path.of(controlSocket + ".haproxy");
   }
 
   private static Setting<List<String>> patterns(String name, String... fallback) {

@@ -488,16 +488,6 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Polls the local proxy for new {@linkplain Kind#isOverride overrides}, and waits briefly until
-   * they are committed. Returns normally if the proxy or the quorum is unreachable.
-   *
-   * @hidden
-   */
-  public void commitLocalOverrides() throws InterruptedException {
-    started().commands().commitLocalOverrides();
-  }
-
-  /**
    * Returns this member's endpoint for stick tables or overrides, if it is open. Do not close it.
    *
    * @hidden
@@ -507,8 +497,8 @@ public final class SyncNode implements AutoCloseable {
   }
 
   /**
-   * Deletes overrides, so that all balancers return to the configured values. Calls {@link
-   * #commitLocalOverrides} first. Unlike {@link #purge}, it leaves the Raft log as it is. Blocks.
+   * Deletes overrides, so that all balancers return to the configured values. Unlike {@link
+   * #purge}, it leaves the Raft log as it is. Blocks.
    *
    * @param dryRun whether to only count the matching overrides
    * @return the number of matching overrides in each backend or file

@@ -20,10 +20,12 @@ public enum Kind {
   CUSTOM(127),
   /** Entries of HAProxy's stick tables, grouped by table. */
   HAPROXY(4),
-  /** States and weights that operators have given HAProxy's servers, grouped by backend. */
+  /** Run-time changes to HAProxy's servers, grouped by backend. */
   HAPROXY_SERVER(5),
   /** Run-time changes to HAProxy's maps and ACLs, grouped by file. */
-  HAPROXY_MAP(6);
+  HAPROXY_MAP(6),
+  /** Run-time changes to HAProxy's certificates, without private keys, grouped by file. */
+  HAPROXY_CERT(7);
 
   private static final Kind[] ALL = values();
 
@@ -124,7 +126,7 @@ public enum Kind {
    * @hidden
    */
   public boolean isOverride() {
-    return this == HAPROXY_SERVER || this == HAPROXY_MAP;
+    return this == HAPROXY_SERVER || this == HAPROXY_MAP || this == HAPROXY_CERT;
   }
 
   /**

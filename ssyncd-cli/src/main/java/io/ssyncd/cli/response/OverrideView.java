@@ -6,10 +6,10 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 
-/** An item of {@code overrides list}: a server's state or weight, or one key of a map or ACL. */
+/** An item of {@code overrides list}: a server's setting, a key of a map, or a certificate. */
 public final class OverrideView extends RecordView {
   public static final List<String> HEADINGS =
-      List.of("TARGET", "KEY", "VALUE", "CONFIGURED", "MEMBER", "CHANGED", "");
+      List.of("TARGET", "KEY", "VALUE", "CONFIGURED", "MEMBER", "CHANGED", "USER", "");
 
   public OverrideView(JsonNode json) {
     super(json);
@@ -30,6 +30,7 @@ public final class OverrideView extends RecordView {
         Instant.ofEpochMilli(json().path("usedMs").asLong())
             .truncatedTo(ChronoUnit.SECONDS)
             .toString(),
+        json().hasNonNull("user") ? asBytes(json().path("user").asText()) : "-",
         superseded.isEmpty() ? "" : "superseded on " + asBytes(superseded));
   }
 

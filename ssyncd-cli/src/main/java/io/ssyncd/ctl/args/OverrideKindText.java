@@ -20,12 +20,10 @@ public record OverrideKindText(
   static final List<OverrideKindText> ALL =
       List.of(
           new OverrideKindText(
-              Kind.HAPROXY_SERVER,
-              "BACKEND",
-              "backend",
-              "server overrides",
-              "server states and weights"),
-          new OverrideKindText(Kind.HAPROXY_MAP, "FILE", "map", "map overrides", "maps and ACLs"));
+              Kind.HAPROXY_SERVER, "BACKEND", "backend", "server overrides", "servers"),
+          new OverrideKindText(Kind.HAPROXY_MAP, "FILE", "map", "map overrides", "maps and ACLs"),
+          new OverrideKindText(
+              Kind.HAPROXY_CERT, "FILE", "file", "certificate overrides", "certificates"));
 
   /** Returns the kinds' names as "a, b or c". */
   public static String alternatives() {
@@ -42,8 +40,7 @@ public record OverrideKindText(
     String command = variable.substring(variable.indexOf('.') + 1) + " ";
     return switch (variable.split("\\.", 2)[0]) {
       case "overrideKinds" -> alternatives();
-      case "overrideChoices" ->
-          join(each -> each.kind.word(), ", ") + (ALL.size() == 2 ? " or both" : " or several");
+      case "overrideChoices" -> join(each -> each.kind.word(), ", ") + " or several";
       case "overrideDescriptions" ->
           join(each -> each.kind.word() + " (overrides of " + each.subject + ")", " or ");
       case "overrideForms" -> join(each -> command + each.kind.word(), ", ");

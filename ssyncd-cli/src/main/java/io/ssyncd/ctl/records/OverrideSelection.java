@@ -11,15 +11,17 @@ import picocli.CommandLine.Parameters;
 final class OverrideSelection {
   @Parameters(
       paramLabel = "TARGET",
-      description = "BACKEND, BACKEND/SERVER, or the file of a map or ACL as named in haproxy.cfg.")
+      description =
+          "BACKEND, BACKEND/SERVER, or the file of a map, ACL, certificate or crt-list as named in"
+              + " haproxy.cfg.")
   List<String> targets = List.of();
 
   @Option(
       names = "--key",
       paramLabel = "KEY",
       description =
-          "For servers, state or weight. For maps and ACLs, a key or its hidden-... name. Write"
-              + " non-printable bytes as \\xNN.")
+          "For servers, a setting such as state or weight. For maps and ACLs, a key or its"
+              + " hidden-... name. Write non-printable bytes as \\xNN.")
   private @Nullable String key;
 
   ObjectNode newRequest(String commandName) {

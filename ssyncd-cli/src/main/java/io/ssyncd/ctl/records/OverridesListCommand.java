@@ -18,7 +18,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "list",
     description = {
-      "Lists the server states, weights and map entries that differ from HAProxy's configuration"
+      "Lists the servers, map entries and certificates that differ from HAProxy's configuration"
           + " files.",
       "An override is superseded on a balancer whose configured value has changed since. It no"
           + " longer applies there."

@@ -16,7 +16,7 @@ import picocli.CommandLine.Option;
 @Command(
     name = "reset",
     description = {
-      "Returns servers and maps to their configured values on all balancers.",
+      "Returns servers, maps and certificates to their configured values on all balancers.",
       "On a terminal, the command asks for confirmation first."
     },
     footer = {
@@ -32,7 +32,7 @@ import picocli.CommandLine.Option;
 final class OverridesResetCommand extends BaseCommand {
   @Mixin private OverrideSelection selection = new OverrideSelection();
 
-  @Option(names = "--all", description = "Select all backends, maps and ACLs.")
+  @Option(names = "--all", description = "Select all overrides.")
   private boolean all;
 
   @Option(names = "--dry-run", description = "Count the matching overrides, and change nothing.")

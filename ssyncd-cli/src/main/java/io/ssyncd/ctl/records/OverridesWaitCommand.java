@@ -127,7 +127,7 @@ final class OverridesWaitCommand extends BaseCommand {
           .err()
           .printf(
               "ssyncdctl: Timed out waiting for %s on %s. If its state differs between balancers,"
-                  + " check ssyncdctl status and haproxy.server-states.%n",
+                  + " send the command to the cluster socket, and check ssyncdctl status.%n",
               target, pending);
     }
     String unknown = names(result.balancersWith("unknown"));

@@ -12,7 +12,7 @@ const RECORD_NAMES = {
   http: ["Pound session", "Pound sessions"], recent: ["xt_recent entry", "xt_recent entries"], nft: ["nftables element", "nftables elements"],
   haproxy: ["stick-table entry", "stick-table entries"],
 };
-const SCOPE_NOUNS = { nft: "map", "haproxy-server": "backend" };
+const SCOPE_NOUNS = { nft: "map", "haproxy-server": "backend", "haproxy-cert": "file" };
 // Each kind of overrides is called haproxy-NOUN.
 const overriddenNoun = kind => /^haproxy-(.+)/.exec(kind)?.[1];
 const recordNoun = kind => overriddenNoun(kind) ? `${overriddenNoun(kind)} override` : `${kind} record`;

@@ -29,9 +29,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * An endpoint for one override kind, which notices an operator's changes only when it is polled.
- */
+/** An endpoint for one override kind, whose changes the test makes. */
 final class FakeOverrides
     implements EndpointFactory, ClusterAwareEndpoint, SessionSource, SessionSink {
   private static final Duration POLL = Duration.ofMillis(5);
@@ -39,7 +37,6 @@ final class FakeOverrides
   private final Kind kind;
   private final List<OpaqueRecord> pending = new ArrayList<>();
   private volatile @Nullable Intake intake;
-  volatile boolean unreachable;
   volatile boolean searchFails;
 
   FakeOverrides(Kind kind) {
@@ -56,11 +53,7 @@ final class FakeOverrides
             Bytes.utf8(String.join("|", value, configured, supersededOn))));
   }
 
-  @Override
-  public synchronized boolean queuePendingChanges() throws IOException {
-    if (unreachable) {
-      throw new IOException("connection refused");
-    }
+  synchronized void commit() {
     for (OpaqueRecord record : pending) {
       if (!offer(record)) {
         await().pollInterval(POLL).until(() -> offer(record));
@@ -70,7 +63,6 @@ final class FakeOverrides
       await().pollInterval(POLL).until(() -> pending.stream().allMatch(this::isCommitted));
     }
     pending.clear();
-    return true;
   }
 
   @Override
@@ -111,6 +103,8 @@ final class FakeOverrides
     return Fields.of(
         "member",
         "a",
+        "user",
+        "root",
         "usedMs",
         record.usedMs(),
         "value",

@@ -80,10 +80,8 @@ class OverrideCommandsTest {
     node.close();
   }
 
-  /** The changes are not committed until a command polls the endpoints. */
   @BeforeEach
   void makeChanges() throws Exception {
-    SERVERS.unreachable = false;
     SERVERS.searchFails = false;
     var unused = node.resetOverrides(key -> true, false);
     SERVERS.change("web", "s1 state", "maint", "ready", "");
@@ -92,21 +90,23 @@ class OverrideCommandsTest {
     MAPS.change(MAP, "geheim\u001b[2J", "größe", "-", "");
     MAPS.change(MAP, "token", "-", "former", "");
     MAPS.change("deny.acl", "192.0.2.7", "", "-", "");
+    SERVERS.commit();
+    MAPS.commit();
   }
 
   @Test
-  void listsBothKindsIncludingChangesThatWereJustMade() {
+  void listsBothKinds() {
     assertThat(run("overrides list --reveal")).isEqualTo(ExitCode.OK);
     assertThat(out)
         .isEqualTo(
             """
-            TARGET          KEY            VALUE      CONFIGURED  MEMBER  CHANGED
-            web/s1          state          maint      ready       a       1970-01-02T00:00:00Z
-            web/s1          weight         5          1           a       1970-01-02T00:00:00Z  superseded on b, c
-            web/s10         weight         7          1           a       1970-01-02T00:00:00Z
-            /etc/hosts.map  geheim\\x1b[2J  größe      (absent)    a       1970-01-02T00:00:00Z
-            /etc/hosts.map  token          (absent)   former      a       1970-01-02T00:00:00Z
-            deny.acl        192.0.2.7      (present)  (absent)    a       1970-01-02T00:00:00Z
+            TARGET          KEY            VALUE      CONFIGURED  MEMBER  CHANGED               USER
+            web/s1          state          maint      ready       a       1970-01-02T00:00:00Z  root
+            web/s1          weight         5          1           a       1970-01-02T00:00:00Z  root  superseded on b, c
+            web/s10         weight         7          1           a       1970-01-02T00:00:00Z  root
+            /etc/hosts.map  geheim\\x1b[2J  größe      (absent)    a       1970-01-02T00:00:00Z  root
+            /etc/hosts.map  token          (absent)   former      a       1970-01-02T00:00:00Z  root
+            deny.acl        192.0.2.7      (present)  (absent)    a       1970-01-02T00:00:00Z  root
             """);
     run("show haproxy-map " + MAP + " --reveal");
     assertThat(out).contains("geheim\\x1b[2J: added on a; value: größe\n");
@@ -116,9 +116,7 @@ class OverrideCommandsTest {
   }
 
   @Test
-  void listsCommittedOverridesWhileTheProxyIsUnreachable() throws Exception {
-    node.commitLocalOverrides();
-    SERVERS.unreachable = true;
+  void hidesTheContentsOfMaps() throws Exception {
     assertThat(run("overrides")).isEqualTo(ExitCode.OK);
     assertThat(out.lines()).hasSize(7);
     assertThat(out)
@@ -128,7 +126,6 @@ class OverrideCommandsTest {
 
   @Test
   void purgeReportsWhatItErasedAndWhichSearchFailed() throws Exception {
-    node.commitLocalOverrides();
     SERVERS.searchFails = true;
     String purge = "purge --kind haproxy-server --older-than 1d --yes";
     String failure = "NOT SEARCHED for unreplicated entries (rerun purge): a: timed out\n";
@@ -231,6 +228,7 @@ class OverrideCommandsTest {
     for (int i = 0; i < 5000; i++) {
       MAPS.change("big.map", "k" + i, "v", "-", "");
     }
+    MAPS.commit();
     run("overrides list big.map");
     assertThat(out.lines().count()).isEqualTo(5001);
     assertThat(run("overrides reset big.map --yes")).isEqualTo(ExitCode.OK);
@@ -239,7 +237,6 @@ class OverrideCommandsTest {
 
   @Test
   void purgeAndClearMatchOverridesOnlyIfTheirKindIsNamed() throws Exception {
-    node.commitLocalOverrides();
     for (String filter :
         List.of("--older-than 1d", "--address 192.0.2.7", "--key token --scope " + MAP)) {
       run("purge --dry-run " + filter);
@@ -249,6 +246,7 @@ class OverrideCommandsTest {
     assertCounts(3, 2);
 
     SERVERS.change("api", "s1 state", "drain", "ready", "");
+    SERVERS.commit();
     assertThat(run("clear haproxy-server api --yes")).isEqualTo(ExitCode.OK);
     assertThat(err).isEqualTo("Cleared the server overrides of backend api.\n");
     assertCounts(3, 2);
@@ -257,7 +255,6 @@ class OverrideCommandsTest {
   @Test
   void restoreLeavesOverridesAloneUnlessTheirKindIsIncluded() throws Exception {
     Path file = dir.resolve("saved");
-    node.commitLocalOverrides();
     assertThat(run("snapshot save " + file)).isEqualTo(ExitCode.OK);
     run("snapshot show " + file);
     assertThat(out)
@@ -266,6 +263,7 @@ class OverrideCommandsTest {
         .doesNotContain("0 recent");
     run("overrides reset web/s1 deny.acl --yes");
     SERVERS.change("api", "s1 state", "drain", "ready", "");
+    SERVERS.commit();
     run("overrides list --reveal");
     String live = out;
 
@@ -291,7 +289,6 @@ class OverrideCommandsTest {
 
   @Test
   void newClusterStartsWithAllOverridesOfTheFile() throws Exception {
-    node.commitLocalOverrides();
     ByteArrayOutputStream file = new ByteArrayOutputStream();
     var unused = node.save(file, key -> false);
     ByteArrayOutputStream snapshot = new ByteArrayOutputStream();

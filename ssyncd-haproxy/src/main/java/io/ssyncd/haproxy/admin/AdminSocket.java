@@ -226,10 +226,9 @@ public final class AdminSocket implements Closeable {
     }
   }
 
-  /** Prepares for large outputs, and for commands that keep HAProxy silent for the given time. */
+  /** Prepares for commands that keep HAProxy silent for the given time. */
   public void expectLargeCommands(Duration longestSilence) {
     timeout = longestSilence;
-    input = ByteBuffer.allocate(LARGE_INPUT_BYTES);
   }
 
   /**
@@ -291,9 +290,7 @@ public final class AdminSocket implements Closeable {
           searched = output.length() - RESPONSE_END.length();
           output.append(receive());
         } else {
-          // HAProxy 2.6 prompts for each line of a payload with a plus sign.
-          String response = output.substring(start, end).strip();
-          responses.add(response.equals("+ +") ? "" : response);
+          responses.add(withoutPayloadPrompts(output.substring(start, end)).strip());
           start = end + RESPONSE_END.length();
         }
       }
@@ -302,6 +299,24 @@ public final class AdminSocket implements Closeable {
       }
     }
     return responses;
+  }
+
+  /** HAProxy 2.6 prompts for each line of a payload with a plus sign. */
+  private static String withoutPayloadPrompts(String response) {
+    int start = 0;
+    while (response.startsWith("+ ", start)) {
+      start += 2;
+    }
+    return response.substring(start);
+  }
+
+  /** Returns a command's exact response, without the final empty line. */
+  public String call(String command) throws IOException, InterruptedException {
+    String response = dump(command, MAX_RESPONSE_BYTES);
+    if (response == null) {
+      throw new IOException("the output of a command exceeds 16 MiB");
+    }
+    return withoutPayloadPrompts(response);
   }
 
   /** Returns a command's exact output, or null if it exceeds the limit. */
@@ -346,9 +361,11 @@ public final class AdminSocket implements Closeable {
     socket.sendAll(StandardCharsets.ISO_8859_1.encode(command + "\n"), deadline());
     long bytes = 0;
     for (String tail = ""; !tail.endsWith(RESPONSE_END); ) {
-      if (bytes > 0) {
+      if (bytes >= PeerProtocol.MAX_MESSAGE_BYTES / 2) {
         // A wake-up for each of HAProxy's 16 kB buffers would cost both processes more CPU time.
         runtime.sleep(OUTPUT_PAUSE);
+        input =
+            input.capacity() < LARGE_INPUT_BYTES ? ByteBuffer.allocate(LARGE_INPUT_BYTES) : input;
       }
       int length = receiveBytes();
       consumer.accept(input.flip());

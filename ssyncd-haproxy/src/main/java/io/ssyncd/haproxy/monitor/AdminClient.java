@@ -7,20 +7,21 @@ import io.ssyncd.haproxy.admin.HaproxyRelease;
 import io.ssyncd.haproxy.admin.Server;
 import io.ssyncd.haproxy.admin.StickRules;
 import io.ssyncd.haproxy.link.LocalTables;
-import io.ssyncd.haproxy.override.OverrideConfig;
 import io.ssyncd.haproxy.override.OverrideEndpoint;
+import io.ssyncd.haproxy.override.OverrideKind;
 import io.ssyncd.haproxy.peers.Connector;
 import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.log.concurrent.GracePeriod;
 import io.ssyncd.node.peer.ClientPorts;
-import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.runtime.MemberRuntime;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.locks.Lock;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -83,17 +84,6 @@ public final class AdminClient {
   /** Returns null if the backends are unknown, or if HAProxy has no commands that change them. */
   @Nullable Backends backends() {
     return servers == null ? null : configuration.backends();
-  }
-
-  /** Returns the settings of the run-time changes that this member restores. */
-  List<OverrideConfig> overrides() {
-    PeerEndpoints node = peers;
-    return node == null
-        ? List.of()
-        : node.localEndpoints().stream()
-            .filter(OverrideEndpoint.class::isInstance)
-            .map(endpoint -> ((OverrideEndpoint) endpoint).config())
-            .toList();
   }
 
   /** Returns the running HAProxy's release, or null if it is unknown. */
@@ -195,7 +185,6 @@ public final class AdminClient {
         tableListing.unsharedTables(),
         tableListing.disabledTables(),
         configuration.snapshot(),
-        overrides(),
         problem);
   }
 
@@ -204,6 +193,8 @@ public final class AdminClient {
     AdminSocket.PeersSection section = socket.findConnectedSection();
     // The link's announcement can fail if the old process still accepts admin connections.
     socket.announceDaemon();
+    // A frontend without the hold should not wait for the tables to get its overrides.
+    overrideEndpoints().forEach(OverrideEndpoint::resync);
     tableListing.setSectionName(section.name());
     if (!tables.summed().scopes().isEmpty()) {
       tables.summed().onUptime(socket.process().uptime(), section.transferComplete());
@@ -240,17 +231,25 @@ public final class AdminClient {
 
   /** Returns false if the process still lacks its run-time changes. The next poll then retries. */
   private boolean awaitOverrides(AdminSocket socket) throws IOException, InterruptedException {
-    PeerEndpoints node = peers;
-    if (node == null) {
+    if (overrideEndpoints().isEmpty()) {
       return true;
     }
-    for (ClusterAwareEndpoint endpoint : node.localEndpoints()) {
-      if (endpoint instanceof OverrideEndpoint overrides
-          && !overrides.awaitApplied(socket.process().started())) {
+    Instant started = socket.process().started();
+    for (OverrideEndpoint endpoint : overrideEndpoints()) {
+      if (!endpoint.awaitApplied(started)) {
         return false;
       }
     }
     return true;
+  }
+
+  private List<OverrideEndpoint> overrideEndpoints() {
+    PeerEndpoints node = peers;
+    return node == null
+        ? List.of()
+        : Stream.of(OverrideKind.values())
+            .flatMap(kind -> OverrideEndpoint.find(node, kind).stream())
+            .toList();
   }
 
   public void setPeers(PeerEndpoints newPeers) {

@@ -8,6 +8,7 @@ import io.ssyncd.haproxy.link.LocalTables;
 import io.ssyncd.haproxy.peers.StickEntry;
 import io.ssyncd.haproxy.peers.StickEntryCodec;
 import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.Warning;
 import io.ssyncd.node.peer.TableCapacity;
@@ -25,11 +26,13 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Keeps track of the local HAProxy's tables and servers, compares them with the other balancers',
@@ -63,6 +66,7 @@ public final class BalancerMonitor {
   private List<Object> comparedInputs = List.of();
 
   private volatile Findings findings = new Findings();
+  private volatile Optional<Warning> socketWarning = Optional.empty();
 
   public BalancerMonitor(
       MemberRuntime runtime,
@@ -165,7 +169,12 @@ public final class BalancerMonitor {
   }
 
   public List<Warning> warnings() {
-    return findings.warnings();
+    return Stream.concat(findings.warnings().stream(), socketWarning.stream()).toList();
+  }
+
+  /** Sets or clears the reason why this member has no cluster socket. */
+  public void setSocketWarning(Optional<Warning> warning) {
+    socketWarning = warning;
   }
 
   /** Runs all checks. During a reload, the previous result stands. */
@@ -217,6 +226,7 @@ public final class BalancerMonitor {
         tables.sharedNames(),
         tables.hasOverflowed(),
         admin.snapshot(),
+        findOverriddenScopes(state),
         others,
         comparison.establishedServices(),
         !serverIds.hasMissingIds(),
@@ -258,7 +268,7 @@ public final class BalancerMonitor {
     if (servers != null) {
       rewriteIfIdsAreKnownNow(tables, keys);
       holdCheck.run(
-          admin.configuration.sections(), tables.sharedNames(), servers, admin.overrides(), found);
+          admin.configuration.sections(), tables.sharedNames(), findOverriddenScopes(state), found);
       holdCheck.checkTransfer(admin.configuration.brokenTransfer(), tables.sharedNames(), found);
     }
     backendComparison.compare(admin.backends(), servers, others, runtime.nanoTime(), found);
@@ -346,6 +356,10 @@ public final class BalancerMonitor {
   /** Call when a full write begins, because it visits all entries again. */
   public void forgetEntriesWithoutId() {
     serverIds.forgetMissingIds();
+  }
+
+  private static Set<Scope> findOverriddenScopes(TableView state) {
+    return Set.copyOf(Lists.filter(state.counts().keySet(), scope -> scope.kind().isOverride()));
   }
 
   private static Map<String, Set<String>> findServerKeys(TableView state) {

@@ -2,13 +2,13 @@ package io.ssyncd.haproxy.monitor;
 
 import io.ssyncd.haproxy.admin.HoldCoverage;
 import io.ssyncd.haproxy.admin.ProxySection;
-import io.ssyncd.haproxy.admin.Server;
 import io.ssyncd.haproxy.admin.TransferPath;
-import io.ssyncd.haproxy.override.OverrideConfig;
-import io.ssyncd.haproxy.override.OverrideKind;
 import io.ssyncd.haproxy.table.HaproxyConfig;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.Readiness;
 import io.ssyncd.node.warning.HaproxyWarning;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.Scope;
 import io.ssyncd.source.readiness.Findings;
 import java.util.List;
 import java.util.Optional;
@@ -34,13 +34,8 @@ final class HoldCheck {
   }
 
   void run(
-      List<ProxySection> sections,
-      Set<String> sharedTables,
-      List<Server> servers,
-      List<OverrideConfig> overrides,
-      Findings to) {
-    Set<String> backends = findBackendsWithReplicatedStates(servers, overrides);
-    List<Object> current = List.of(sections, sharedTables, backends, overrides);
+      List<ProxySection> sections, Set<String> sharedTables, Set<Scope> overridden, Findings to) {
+    List<Object> current = List.of(sections, sharedTables, overridden);
     if (!current.equals(inputs)) {
       inputs = current;
       gaps =
@@ -50,8 +45,8 @@ final class HoldCheck {
                   switch (resource.type()) {
                     case TABLE ->
                         sharedTables.contains(resource.name()) && isFilled(resource.name());
-                    case FILE -> isReplicatedFile(resource.name(), overrides);
-                    case SERVERS -> backends.contains(resource.name());
+                    case FILE -> contains(overridden, Kind.HAPROXY_MAP, resource.name());
+                    case SERVERS -> contains(overridden, Kind.HAPROXY_SERVER, resource.name());
                   });
     }
     if (!gaps.isEmpty()) {
@@ -80,25 +75,7 @@ final class HoldCheck {
     return config.isReplicated(table) || config.isSummed(table) || config.holdsSums(table);
   }
 
-  private static boolean isReplicatedFile(String file, List<OverrideConfig> overrides) {
-    return overrides.stream()
-        .anyMatch(each -> each.descriptor() == OverrideKind.MAPS && each.selection().match(file));
-  }
-
-  /** A wildcard leaves out local servers, such as the daemon behind the health check. */
-  private static Set<String> findBackendsWithReplicatedStates(
-      List<Server> servers, List<OverrideConfig> overrides) {
-    return overrides.stream()
-        .filter(each -> each.descriptor() == OverrideKind.SERVERS)
-        .flatMap(states -> servers.stream().filter(server -> isSelected(server, states)))
-        .map(Server::backend)
-        .collect(Collectors.toSet());
-  }
-
-  private static boolean isSelected(Server server, OverrideConfig states) {
-    return states.selection().containsLiteral(server.backend())
-        || (states.selection().match(server.backend())
-            && !server.isOnLoopbackOrSocket()
-            && !states.perHostAddresses().match(server.backend()));
+  private static boolean contains(Set<Scope> scopes, Kind kind, String name) {
+    return Lists.any(scopes, scope -> scope.kind() == kind && scope.name().equals(name));
   }
 }

@@ -26,19 +26,18 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Asks all balancers whether a server has reached a {@link DeploymentGoal}, and responds to their
  * requests. Each response comes from a new read of HAProxy. One thread does those reads, so that
- * they use only one connection of {@code stats maxconn}, and never delay a poll. Thread-safe.
+ * they use only one connection of {@code stats maxconn}. Thread-safe.
  */
 public final class BalancerSurvey {
   /** The kind whose endpoints exchange the requests. */
   public static final Kind KIND = Kind.HAPROXY_SERVER;
 
-  private static final int REQUEST_TYPE = 1;
+  static final int REQUEST_TYPE = 1;
   private static final int MAX_QUEUED = 128;
   private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
@@ -55,9 +54,14 @@ public final class BalancerSurvey {
    */
   public record Report(Outcome outcome, String text) {}
 
+  /** See {@link OverrideEndpoint#awaitApplied}. */
+  interface Writer {
+    boolean awaitApplied(Instant started) throws InterruptedException;
+  }
+
   private final MemberRuntime runtime;
   private final OverrideConfig config;
-  private final Predicate<Instant> hasOverrides;
+  private final Writer writer;
   private final ExecutorService reader;
   private final AtomicInteger queued = new AtomicInteger();
   private final AtomicLong refusals = new AtomicLong();
@@ -65,13 +69,10 @@ public final class BalancerSurvey {
   private volatile @Nullable PeerEndpoints peers;
   private volatile @Nullable ProposalChannel channel;
 
-  /**
-   * @param hasOverrides tells whether the process with this start time has been written
-   */
-  BalancerSurvey(MemberRuntime runtime, OverrideConfig config, Predicate<Instant> hasOverrides) {
+  BalancerSurvey(MemberRuntime runtime, OverrideConfig config, Writer writer) {
     this.runtime = runtime;
     this.reader = runtime.newPool("ssyncd-haproxy-survey", 1, MAX_QUEUED);
-    this.hasOverrides = hasOverrides;
+    this.writer = writer;
     this.config = config;
   }
 
@@ -115,7 +116,9 @@ public final class BalancerSurvey {
     for (String member : balancers) {
       responses.put(
           member,
-          member.equals(cluster.member()) ? respond(request) : others.request(member, request));
+          member.equals(cluster.member())
+              ? respond(new FieldReader("the request", request, 1, request.length - 1))
+              : others.request(member, request));
     }
     SortedMap<String, Report> reports = new TreeMap<>();
     skipped.forEach(member -> reports.put(member, new Report(Outcome.SKIPPED, "skipped")));
@@ -134,20 +137,21 @@ public final class BalancerSurvey {
               "the data", runtime.await(response, Duration.ofNanos(deadline - runtime.nanoTime())));
       return from.hasRemaining()
           ? new Report(Outcome.valueOf(from.readUtf8()), from.readUtf8())
-          : new Report(Outcome.UNKNOWN, "its daemon is starting, or lacks haproxy.server-states");
+          : new Report(
+              Outcome.UNKNOWN, "its daemon is starting, or does not replicate server states");
     } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
       return new Report(Outcome.UNKNOWN, "its daemon does not respond");
     }
   }
 
-  /** Never blocks. The response to a later release's type of request is empty. */
-  CompletableFuture<byte[]> respond(byte[] request) {
-    FieldReader from = new FieldReader("the data", request);
-    if (!from.hasRemaining() || from.readU8() != REQUEST_TYPE) {
-      return CompletableFuture.completedFuture(new byte[0]);
-    }
+  /**
+   * Never blocks.
+   *
+   * @param from the request after its type
+   */
+  CompletableFuture<byte[]> respond(FieldReader from) {
     return read(socket ->
-            hasOverrides.test(socket.process().started())
+            writer.awaitApplied(socket.process().started())
                 ? DeploymentGoal.decode(from).check(socket)
                 : new Report(Outcome.PENDING, "its HAProxy has not received the overrides yet"))
         .exceptionally(e -> new Report(Outcome.UNKNOWN, String.valueOf(e.getMessage())))
@@ -171,8 +175,7 @@ public final class BalancerSurvey {
       reader.execute(
           () -> {
             queued.decrementAndGet();
-            try (AdminSocket socket =
-                AdminSocket.open(runtime, config.connector(), config.adminSocket())) {
+            try (AdminSocket socket = config.connect(runtime)) {
               result.complete(query.run(socket));
             } catch (IOException | RuntimeException e) {
               result.completeExceptionally(

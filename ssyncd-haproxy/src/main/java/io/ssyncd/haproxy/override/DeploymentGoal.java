@@ -3,9 +3,9 @@ package io.ssyncd.haproxy.override;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.override.BalancerSurvey.Outcome;
 import io.ssyncd.haproxy.override.BalancerSurvey.Report;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.log.io.FieldReader;
 import io.ssyncd.log.io.FieldWriter;
-import io.ssyncd.source.nft.MapGlobs;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -44,8 +44,6 @@ public record DeploymentGoal(
   /** After this time, a name without addresses probably has none. */
   private static final Duration FIRST_RESOLUTION = Duration.ofSeconds(30);
 
-  private static final MapGlobs ALL = new MapGlobs(List.of("*"));
-
   FieldWriter encode(FieldWriter to) {
     return to.writeLatin1(backend)
         .writeLatin1(server)
@@ -65,30 +63,34 @@ public record DeploymentGoal(
 
   /** Looks up the name or address that an operator gave, and returns the goal for all balancers. */
   Optional<DeploymentGoal> resolve(AdminSocket socket) throws IOException, InterruptedException {
-    return ServerRow.identify(parse(listServers(socket))).entrySet().stream()
-        .filter(
-            each -> server.equals(each.getKey().name()) || server.equals(each.getKey().address()))
+    List<ServerRow> rows = ServerRow.read(socket, backend);
+    Map<String, String> identities = ServerRow.identify(rows);
+    return rows.stream()
+        .filter(row -> identities.containsKey(row.name()))
+        .filter(row -> server.equals(row.name()) || server.equals(row.address()))
         .findAny()
         .map(
-            each ->
+            row ->
                 new DeploymentGoal(
                     backend,
-                    server.equals(each.getKey().name()) ? each.getValue() : server,
-                    each.getKey().address(),
+                    server.equals(row.name()) ? identities.getOrDefault(server, server) : server,
+                    row.address(),
                     state,
                     idle));
   }
 
   /** Reads the states before the sessions, so that no session can start unnoticed in between. */
   Report check(AdminSocket socket) throws IOException, InterruptedException {
-    String listing = listServers(socket);
-    List<ServerRow> rows = select(ServerRow.identify(parse(listing)));
+    List<ServerRow> listing = ServerRow.read(socket, backend);
+    List<ServerRow> rows = select(listing);
     if (rows.isEmpty()
         && awaitsDns(listing)
         && socket.process().uptime().compareTo(FIRST_RESOLUTION) < 0) {
       return new Report(Outcome.PENDING, "HAProxy has not resolved the backend's servers yet");
     }
-    String statistics = rows.isEmpty() ? "" : readStatistics(socket, listing);
+    // A frontend may have the backend's name, but not its number.
+    String statistics =
+        rows.isEmpty() ? "" : socket.run("show stat #" + rows.get(0).backendId() + " 4 -1");
     boolean reached = !rows.isEmpty() || !state.equals("ready");
     List<String> facts = new ArrayList<>(rows.isEmpty() ? List.of("no such server") : List.of());
     for (ServerRow row : rows) {
@@ -114,26 +116,16 @@ public record DeploymentGoal(
         addresses.add(address);
       }
       Optional<String> remaining =
-          LingeringConnections.describe(info, addresses, /* unlisted= */ rows.isEmpty());
+          LingeringConnections.describe(socket, info, addresses, /* unlisted= */ rows.isEmpty());
       remaining.ifPresent(facts::add);
       reached = remaining.isEmpty();
     }
     return new Report(reached ? Outcome.REACHED : Outcome.PENDING, String.join(", ", facts));
   }
 
-  private String listServers(AdminSocket socket) throws IOException, InterruptedException {
-    return socket.run("show servers state " + AdminSocket.quote(backend));
-  }
-
-  private static List<ServerRow> parse(String listing) throws IOException {
-    return listing.contains("Can't find backend")
-        ? List.of()
-        : ServerListing.parseAll(listing, ALL);
-  }
-
   /** Returns whether there is a DNS name none of whose slots has an address. */
-  private static boolean awaitsDns(String listing) throws IOException {
-    return parse(listing).stream()
+  private static boolean awaitsDns(List<ServerRow> listing) {
+    return listing.stream()
         .filter(row -> !row.dnsName().isEmpty())
         .collect(
             Collectors.toMap(
@@ -141,19 +133,14 @@ public record DeploymentGoal(
         .containsValue(true);
   }
 
-  /** Selects the backend by its number, because a frontend may have the same name. */
-  private static String readStatistics(AdminSocket socket, String listing)
-      throws IOException, InterruptedException {
-    String firstRow = listing.lines().skip(2).findFirst().orElseThrow();
-    return socket.run("show stat #" + firstRow.split(" ", 2)[0] + " 4 -1");
-  }
-
   /** If the balancers disagree, either the name or the address may mean the operator's machine. */
-  private List<ServerRow> select(Map<ServerRow, String> identities) {
-    Predicate<ServerRow> sameIdentity = row -> server.equals(identities.get(row));
+  private List<ServerRow> select(List<ServerRow> listing) {
+    Map<String, String> identities = ServerRow.identify(listing);
+    List<ServerRow> known = Lists.filter(listing, row -> identities.containsKey(row.name()));
+    Predicate<ServerRow> sameIdentity = row -> server.equals(identities.get(row.name()));
     Predicate<ServerRow> sameAddress = row -> !address.isEmpty() && address.equals(row.address());
-    boolean agreed = identities.keySet().stream().anyMatch(sameIdentity.and(sameAddress));
-    return identities.keySet().stream()
+    boolean agreed = known.stream().anyMatch(sameIdentity.and(sameAddress));
+    return known.stream()
         .filter(agreed ? sameIdentity : sameIdentity.or(sameAddress))
         .sorted(Comparator.comparing(ServerRow::name))
         .toList();

@@ -1,6 +1,11 @@
 package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.session.Bytes;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
 import java.util.function.Function;
 
 /**
@@ -22,15 +27,22 @@ record MapCommands(String name, boolean acl) {
 
   /** A payload has no quoting, so its keys cannot contain blanks. */
   boolean canAdd(MapEntry entry) {
-    return isWritable(entry)
-        && (acl
-            || !entry.value().isEmpty()
-            || (entry.key().indexOf(' ') < 0 && entry.key().indexOf('\t') < 0));
+    return isWritable(entry) && (acl || !entry.value().isEmpty() || !hasBlank(entry.key()));
   }
 
   /** Returns whether {@code set} and {@code del} would take the key for an entry's address. */
   static boolean looksLikeReference(String key) {
     return key.startsWith("#0x");
+  }
+
+  /** Returns the word for this type in commands. */
+  String noun() {
+    return acl ? "acl" : "map";
+  }
+
+  /** Returns the name as a path. */
+  String path() {
+    return Bytes.of(name.getBytes(StandardCharsets.ISO_8859_1)).text();
   }
 
   /** Returns a command without further arguments, such as {@code show} or {@code prepare}. */
@@ -43,7 +55,9 @@ record MapCommands(String name, boolean acl) {
    */
   String versioned(String verb, String version) {
     return verb
-        + (acl ? " acl " : " map ")
+        + " "
+        + noun()
+        + " "
         + (version.isEmpty() ? "" : version + " ")
         + AdminSocket.quote(name);
   }
@@ -65,8 +79,34 @@ record MapCommands(String name, boolean acl) {
     };
   }
 
-  String get(String key) {
-    return plain("get") + " " + AdminSocket.quote(key);
+  /**
+   * Returns the commands that add entries which {@link #canAdd} accepts, in payloads if possible.
+   */
+  List<String> addAll(String version, List<MapEntry> entries) {
+    if (acl || !entries.stream().allMatch(MapCommands::fitsPayload)) {
+      return entries.stream().map(adder(version)).toList();
+    }
+    String start = versioned("add", version) + " <<\n";
+    List<String> requests = new ArrayList<>();
+    for (Iterator<MapEntry> rest = entries.iterator(); rest.hasNext(); ) {
+      StringBuilder request = new StringBuilder(start);
+      while (rest.hasNext() && request.length() < MAX_ENTRY_BYTES) {
+        MapEntry entry = rest.next();
+        request.append(entry.key()).append(' ').append(entry.value()).append('\n');
+      }
+      requests.add(request.toString());
+    }
+    return requests;
+  }
+
+  private static boolean fitsPayload(MapEntry entry) {
+    return !hasBlank(entry.key())
+        && !entry.value().startsWith(" ")
+        && !entry.value().startsWith("\t");
+  }
+
+  private static boolean hasBlank(String key) {
+    return key.indexOf(' ') >= 0 || key.indexOf('\t') >= 0;
   }
 
   String set(String keyOrReference, String value) {

@@ -2,43 +2,55 @@ package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
 import java.io.IOException;
-import java.util.HexFormat;
-import java.util.stream.IntStream;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 
-/**
- * The output of {@code show map FILE}: one line for each entry, with its reference and its text.
- */
-final class MapDump {
-  private final String output;
-  private final boolean acl;
-  private final long checksum;
+/** The entries that {@code show map} has listed, each with the reference that selects it. */
+record MapDump(List<MapEntry> entries, List<String> references, long checksum) {
+  /** Allows for the references. */
+  private static final int MAX_BYTES = 2 * MapContents.MAX_BYTES;
 
-  /** The offset of each entry, followed by the length of the output. */
-  private final int[] starts;
-
-  /** An entry can contain a line feed. A line without a reference therefore continues an entry. */
-  MapDump(String output, boolean acl) throws IOException {
-    if (!output.isEmpty() && !(startsEntry(output, 0) && output.endsWith("\n"))) {
-      throw new IOException("the output of \"show map\" has an unknown format");
+  /**
+   * Reads a map. A line without a reference continues an entry that has a line break.
+   *
+   * @param version such as {@code @1}, or empty for the current version
+   * @param keysWithBlanks tells where such a key ends, which the output does not show
+   */
+  static MapDump read(
+      AdminSocket socket, MapCommands commands, String version, Set<String> keysWithBlanks)
+      throws IOException, InterruptedException {
+    String output = socket.dump(commands.versioned("show", version), MAX_BYTES);
+    if (output == null || !(output.isEmpty() || output.startsWith("0x"))) {
+      throw new IOException(commands.name() + " is too large, or HAProxy does not list it");
     }
-    this.output = output;
-    this.acl = acl;
-    checksum = AdminSocket.checksumOf(output);
-    IntStream.Builder offsets = IntStream.builder();
-    for (int start = 0; start < output.length(); start = output.indexOf('\n', start) + 1) {
-      if (startsEntry(output, start)) {
-        offsets.add(start);
+    List<MapEntry> entries = new ArrayList<>();
+    List<String> references = new ArrayList<>();
+    for (int start = 0, end; start < output.length(); start = end + 1) {
+      end = output.indexOf("\n0x", start);
+      end = end < 0 ? output.length() - 1 : end;
+      int blank = output.indexOf(' ', start);
+      if (blank > 0 && blank < end) {
+        references.add(output.substring(start, blank));
+        entries.add(split(output.substring(blank + 1, end), commands.acl(), keysWithBlanks));
       }
     }
-    starts = offsets.add(output.length()).build().toArray();
+    return new MapDump(entries, references, AdminSocket.checksumOf(output));
   }
 
-  private static boolean startsEntry(String output, int start) {
-    int end = start + 2;
-    while (end < output.length() && HexFormat.isHexDigit(output.charAt(end))) {
-      end++;
+  private static MapEntry split(String text, boolean acl, Set<String> keysWithBlanks) {
+    int keyEnd = acl ? -1 : text.indexOf(' ');
+    for (int blank = keyEnd;
+        blank >= 0 && !keysWithBlanks.isEmpty();
+        blank = text.indexOf(' ', blank + 1)) {
+      keyEnd = keysWithBlanks.contains(text.substring(0, blank)) ? blank : keyEnd;
     }
-    return output.startsWith("0x", start) && end > start + 2 && output.startsWith(" ", end);
+    return keyEnd < 0
+        ? new MapEntry(text, "")
+        : new MapEntry(text.substring(0, keyEnd), text.substring(keyEnd + 1));
   }
 
   /** Returns whether HAProxy's output is still this one. */
@@ -47,45 +59,25 @@ final class MapDump {
     return socket.hasOutput(commands.plain("show"), checksum);
   }
 
-  /**
-   * Returns whether a later output proves that no commit has truncated this one. A commit replaces
-   * every entry, so one surviving reference suffices.
-   */
-  boolean isSameVersionAs(String later) {
-    return size() == 0
-        ? later.isEmpty()
-        : IntStream.of(0, size() / 2, size() - 1)
-            .anyMatch(i -> later.contains(output.substring(starts[i], textStart(i))));
+  /** Returns the values of those of the keys that the map has. */
+  Map<String, List<String>> valuesOf(Set<String> keys) {
+    Map<String, List<String>> found = new HashMap<>();
+    for (MapEntry entry : entries) {
+      if (keys.contains(entry.key())) {
+        found.computeIfAbsent(entry.key(), key -> new ArrayList<>(1)).add(entry.value());
+      }
+    }
+    return found;
   }
 
-  int size() {
-    return starts.length - 1;
-  }
-
-  /** Returns the argument that selects one entry among duplicates. */
-  String reference(int index) {
-    return "#" + output.substring(starts[index], textStart(index) - 1);
-  }
-
-  String text(int index) {
-    return output.substring(textStart(index), starts[index + 1] - 1);
-  }
-
-  /** Returns how a dump shows the entry. */
-  String textOf(MapEntry entry) {
-    return acl ? entry.key() : entry.key() + " " + entry.value();
-  }
-
-  /** Like comparing {@link #text} with {@link #textOf}, but allocates nothing. */
-  boolean shows(int index, MapEntry entry) {
-    int start = textStart(index);
-    int keyEnd = start + entry.key().length();
-    return starts[index + 1] - 1 == keyEnd + (acl ? 0 : 1 + entry.value().length())
-        && output.startsWith(entry.key(), start)
-        && (acl || (output.charAt(keyEnd) == ' ' && output.startsWith(entry.value(), keyEnd + 1)));
-  }
-
-  private int textStart(int index) {
-    return output.indexOf(' ', starts[index]) + 1;
+  /** Returns the values of a key's entries, by their references. */
+  Map<String, String> valuesByReference(String key) {
+    Map<String, String> found = new LinkedHashMap<>();
+    for (int i = 0; i < entries.size(); i++) {
+      if (entries.get(i).key().equals(key)) {
+        found.put(references.get(i), entries.get(i).value());
+      }
+    }
+    return found;
   }
 }

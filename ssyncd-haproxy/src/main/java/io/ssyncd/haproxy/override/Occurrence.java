@@ -6,9 +6,9 @@ import java.util.List;
 
 /**
  * One value of a key, and its position in a map. The position refers to the file's keys, so that it
- * survives edits of the file. A server's setting has exactly one occurrence, whose anchor is empty,
- * or the address at which a disabled server was enabled. {@link ServerInstance#stamp} defines its
- * other fields.
+ * survives edits of the file. A server's setting has exactly one occurrence, whose {@code previous}
+ * key is the {@link OverrideRecord#target}. Release 1.2.0 put the address of a disabled server into
+ * the anchor instead. Only releases before 2.0.0 insert entries in the middle of a map.
  *
  * @param value empty for an ACL
  * @param anchor the file's entry that this one precedes. Its key is empty for the end of the map,
@@ -54,8 +54,28 @@ record Occurrence(String value, Anchor anchor, Anchor previous, int line, long r
         && occurrences.stream().allMatch(each -> each.rank == IN_FILE);
   }
 
-  static Occurrence ofSetting(String value, String address) {
-    return new Occurrence(value, new Anchor(address, 0, 0), Anchor.NONE, 0, IN_FILE);
+  static Occurrence ofSetting(String value, String target) {
+    return new Occurrence(value, Anchor.NONE, new Anchor(target, 0, 0), 0, IN_FILE);
+  }
+
+  /**
+   * @param duplicate selects among the file's entries with the key
+   */
+  static Occurrence inFile(String value, int duplicate) {
+    return new Occurrence(value, new Anchor("", duplicate, 0), Anchor.NONE, 0, IN_FILE);
+  }
+
+  /** Returns an occurrence after the end of the file. It never counts as configured. */
+  static Occurrence appended(String value, long rank) {
+    return new Occurrence(value, Anchor.NONE, Anchor.NONE, 0, rank);
+  }
+
+  boolean isAppended() {
+    return rank != IN_FILE && anchor.key().isEmpty();
+  }
+
+  Occurrence withValue(String newValue) {
+    return new Occurrence(newValue, anchor, previous, line, rank);
   }
 
   static void encode(List<Occurrence> occurrences, FieldWriter to) {

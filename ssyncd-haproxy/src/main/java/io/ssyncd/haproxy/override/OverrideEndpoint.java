@@ -1,6 +1,9 @@
 package io.ssyncd.haproxy.override;
 
-import io.ssyncd.node.Figure;
+import io.ssyncd.haproxy.admin.CliCall;
+import io.ssyncd.haproxy.admin.CliResponse;
+import io.ssyncd.haproxy.admin.RefusedCommandException;
+import io.ssyncd.log.io.FieldReader;
 import io.ssyncd.node.Intake;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.Readiness;
@@ -20,7 +23,9 @@ import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
+import io.ssyncd.source.readiness.Findings;
 import io.ssyncd.table.TableView;
+import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -38,38 +43,38 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The source, the sink and the readiness check for one kind of overrides. One thread does all work
- * in HAProxy, because a write must never overlap the read that looks for operators' changes. The
- * node's writes wait for that thread. Thread-safe.
- */
+/** The sink and the readiness check for one kind of overrides, and its commands. Thread-safe. */
 public final class OverrideEndpoint implements ProposingEndpoint, SessionSource, SessionSink {
-  /** The longest wait for a poll or a commit. The readiness check reports what takes longer. */
+  /** The longest wait for a write. The readiness check reports what takes longer. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(3);
-
-  /** A log entry with this many overrides is probably one part of a larger change. */
-  private static final int LARGE_BATCH = 100;
 
   private static final Logger log = LoggerFactory.getLogger(OverrideEndpoint.class);
 
   private final MemberRuntime runtime;
   private final OverrideConfig config;
-  private final OutdatedKeys outdatedKeys = new OutdatedKeys();
   private final ProposalArbiter arbiter = new ProposalArbiter();
-  private final PollScheduler polls;
   private final BalancerSurvey survey;
+  private final CertificateStore certificates;
+  private volatile @Nullable PeerEndpoints peers;
   private volatile @Nullable ProposalChannel channel;
+  private volatile @Nullable OverrideWorker worker;
   private volatile MemberRuntime.@Nullable Worker thread;
 
   OverrideEndpoint(MemberRuntime runtime, OverrideConfig config) {
     this.runtime = runtime;
-    this.polls = new PollScheduler(runtime);
     this.config = config;
-    survey = new BalancerSurvey(runtime, config, polls::hasOverrides);
+    this.survey = new BalancerSurvey(runtime, config, this::awaitApplied);
+    this.certificates =
+        new CertificateStore(runtime, config.directory(), () -> Objects.requireNonNull(peers));
   }
 
-  public OverrideConfig config() {
-    return config;
+  /** Returns this member's open endpoint of a kind. */
+  public static Optional<OverrideEndpoint> find(PeerEndpoints peers, OverrideKind kind) {
+    return peers.localEndpoints().stream()
+        .filter(OverrideEndpoint.class::isInstance)
+        .map(OverrideEndpoint.class::cast)
+        .filter(each -> each.config.descriptor() == kind)
+        .findFirst();
   }
 
   public BalancerSurvey survey() {
@@ -77,46 +82,82 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   }
 
   @Override
-  public void setProposalChannel(ProposalChannel newChannel) {
-    channel = newChannel;
-    survey.setChannel(newChannel);
-    thread = runtime.start("ssyncd-" + config.kind().word(), () -> run(newChannel));
-  }
-
-  private void run(ProposalChannel proposals) {
-    try (OverrideSynchronizer synchronizer =
-        new OverrideSynchronizer(
-            runtime, config, proposals, outdatedKeys, polls::requestPoll, polls::onApplied)) {
-      for (boolean last = false; !last; ) {
-        PollScheduler.Poll poll = polls.beginNext();
-        last = poll.isLast();
-        if (poll.followsPurge()) {
-          synchronizer.requestCheckpoint();
-        }
-        polls.publish(synchronizer.poll(poll.readsAll()));
-      }
-    } catch (InterruptedException closing) {
-      Thread.currentThread().interrupt();
-    }
-  }
-
-  /**
-   * Waits until a new process has its overrides.
-   *
-   * @param started identifies the process
-   * @return false if that takes too long
-   */
-  public boolean awaitApplied(Instant started) throws InterruptedException {
-    long deadline = runtime.nanoTime() + MAX_WAIT.toNanos();
-    return polls.awaitApplied(started, deadline);
+  public void setPeers(PeerEndpoints newPeers) {
+    peers = newPeers;
+    survey.setPeers(newPeers);
+    startIfConnected();
   }
 
   @Override
-  public boolean queuePendingChanges() throws InterruptedException {
-    long deadline = runtime.nanoTime() + MAX_WAIT.toNanos();
-    polls.pollUntilNothingIsPending(deadline);
-    // A change that is still pending has been saved, and is proposed to the next leader.
-    return true;
+  public void setProposalChannel(ProposalChannel newChannel) {
+    channel = newChannel;
+    survey.setChannel(newChannel);
+    startIfConnected();
+  }
+
+  private void startIfConnected() {
+    ProposalChannel proposals = channel;
+    if (proposals != null && peers != null) {
+      OverrideWorker started = new OverrideWorker(runtime, config, proposals, this::newSubjects);
+      worker = started;
+      thread = runtime.start("ssyncd-" + config.kind().word(), started::run);
+    }
+  }
+
+  private Subjects newSubjects() {
+    return switch (config.descriptor()) {
+      case SERVERS -> new ServerWriter(config.perHostAddresses());
+      case MAPS -> new MapWriter();
+      case CERTIFICATES -> new CertificateWriter(certificates);
+    };
+  }
+
+  /**
+   * Runs a command in the local HAProxy, commits its result, and waits for the other balancers. Run
+   * one command at a time.
+   *
+   * @param onSlowCommit called once if HAProxy has the change, but the commit takes long
+   * @throws IOException if the local HAProxy has failed, so that nothing was committed
+   */
+  public CliResponse execute(CliCall call, Runnable onSlowCommit)
+      throws IOException, InterruptedException, RefusedCommandException {
+    OverrideWorker current = worker;
+    if (current == null) {
+      throw new RefusedCommandException("the daemon is starting");
+    }
+    return new CommandRunner(
+            runtime,
+            config.kind(),
+            Objects.requireNonNull(channel),
+            Objects.requireNonNull(peers),
+            current)
+        .execute(call, onSlowCommit);
+  }
+
+  /**
+   * Gives a process its overrides.
+   *
+   * @param started identifies the process, or is null for the serving one
+   * @return false if that fails or takes too long
+   */
+  public boolean awaitApplied(@Nullable Instant started) throws InterruptedException {
+    OverrideWorker current = worker;
+    return current != null && current.sync(started, MAX_WAIT);
+  }
+
+  /** Writes a new process without waiting for the next tick. Never blocks. */
+  @Override
+  public void resync() {
+    OverrideWorker current = worker;
+    if (current != null) {
+      current.outdated.addAll();
+      current.wakeUp();
+    }
+  }
+
+  @Override
+  public boolean needsHandoverPreparation() {
+    return false;
   }
 
   @Override
@@ -132,38 +173,38 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
 
   @Override
   public void changed(List<Mutation> mutations) {
-    int own = 0;
+    OverrideWorker current = worker;
+    boolean all = mutations.isEmpty();
+    boolean any = false;
     for (Mutation mutation : mutations) {
       SessionKey key =
           mutation instanceof Mutation.Put put
               ? put.session().key()
               : mutation instanceof Mutation.Delete delete ? delete.key() : null;
-      if (key instanceof OpaqueKey opaque && key.kind() == config.kind()) {
-        outdatedKeys.add(opaque);
-        own++;
-      } else if (key == null && feed().covers(mutation.scope())) {
-        outdatedKeys.addAll();
+      if (current != null && key instanceof OpaqueKey opaque && key.kind() == config.kind()) {
+        current.outdated.add(opaque);
+        any = true;
       }
+      all |= key == null && feed().covers(mutation.scope());
     }
-    if (mutations.isEmpty()) {
-      outdatedKeys.addAll();
-    }
-    if (own > 0 || mutations.isEmpty()) {
-      polls.onReplicaChanged(/* moreMayFollow= */ own >= LARGE_BATCH);
+    if (all) {
+      resync();
+    } else if (any && current != null) {
+      current.wakeUp();
     }
   }
 
-  /** Only an operator's write reports failures, because they must not hold up a promotion. */
+  /** Only an operator's write waits and reports failures, which must not hold up a promotion. */
   @Override
   public List<ScopeReport> write(WriteOrder order) throws InterruptedException {
     boolean byOperator = !order.isStandbySync() && !order.promotion();
-    OverrideSynchronizer.Status result = polls.pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
+    boolean written = order.isStandbySync() || awaitApplied(null);
     List<ScopeReport> reports = new ArrayList<>();
     for (Map.Entry<Scope, Integer> each : order.table().counts().entrySet()) {
       if (feed().covers(each.getKey()) && order.wants(each.getKey())) {
         ScopeReport.Tally tally = new ScopeReport.Tally(each.getKey());
         reports.add(
-            (byOperator && !isApplied(each.getKey(), result)
+            (byOperator && !(written && isApplied(each.getKey()))
                     ? tally.mismatched("see haproxy-overrides-unapplied")
                     : tally.unchanged(each.getValue()))
                 .report());
@@ -172,73 +213,65 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
     return reports;
   }
 
-  private static boolean isApplied(Scope scope, OverrideSynchronizer.@Nullable Status result) {
-    return result != null && result.applied() != null && !result.failed().contains(scope);
+  private OverrideWorker.Status current() {
+    OverrideWorker current = worker;
+    return current == null
+        ? new OverrideWorker.Status(true, false, Set.of(), new Findings())
+        : current.status();
+  }
+
+  private boolean isApplied(Scope scope) {
+    OverrideWorker.Status now = current();
+    return now.connected() && !now.failed().contains(scope);
   }
 
   @Override
   public boolean isOver(ScopeReport report) {
-    return isApplied(report.scope(), polls.status());
+    return isApplied(report.scope());
   }
 
   @Override
   public SortedMap<Scope, Integer> clear(Set<Scope> scopes) throws InterruptedException {
-    outdatedKeys.addAll();
-    var unused = polls.pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
+    resync();
+    boolean unused = awaitApplied(null);
     return Collections.emptySortedMap();
   }
 
   @Override
   public void forgetDeleted(TableView table) throws InterruptedException {
-    // The first poll removes the keys from HAProxy, and the second from the state files.
-    var unused = polls.pollNow(runtime.nanoTime() + MAX_WAIT.toNanos());
-    polls.onPurged();
+    OverrideWorker current = worker;
+    if (current != null) {
+      boolean unused = current.sync(null, MAX_WAIT);
+      current.compact();
+    }
   }
 
   @Override
   public Optional<Readiness> readiness(TableView table) {
-    OverrideSynchronizer.Status now = polls.status();
-    MemberRuntime.Worker polling = thread;
-    if (polling != null && polling.ended().isDone()) {
-      return Optional.of(Readiness.notReady("the polling of HAProxy has failed; see the log"));
+    OverrideWorker.Status now = current();
+    MemberRuntime.Worker running = thread;
+    if (running != null && running.ended().isDone()) {
+      return Optional.of(Readiness.notReady("the writing of overrides has failed; see the log"));
     }
     return Optional.of(
-        now == null
-            ? Readiness.catchingUp("ssyncd is reading HAProxy's run-time changes", 0, Duration.ZERO)
-            : now.findings().readiness());
+        now.complete() || !now.connected()
+            ? now.findings().readiness()
+            : Readiness.catchingUp("ssyncd is writing HAProxy's overrides", 0, Duration.ZERO));
   }
 
   @Override
   public List<Warning> warnings() {
-    OverrideSynchronizer.Status now = polls.status();
-    return now == null ? List.of() : now.findings().warnings();
+    return current().findings().warnings();
   }
 
   @Override
   public SourceStatus status() {
-    OverrideSynchronizer.Status now = polls.status();
-    return new SourceStatus(
-        now != null && now.connected(), now == null ? 0 : now.changes(), 0, List.of());
+    return new SourceStatus(current().connected(), 0, 0, List.of());
   }
 
   @Override
   public List<NodeStatus.QueueStatus> queues() {
-    OverrideSynchronizer.Status now = polls.status();
-    List<NodeStatus.QueueStatus> queues = new ArrayList<>();
-    queues.add(
-        new NodeStatus.QueueStatus(
-            "proposals " + config.kind().word(),
-            now == null ? 0 : now.pending(),
-            OverrideSynchronizer.MAX_PENDING,
-            0));
-    survey.queue().ifPresent(queues::add);
-    return queues;
-  }
-
-  @Override
-  public List<Figure> figures() {
-    OverrideSynchronizer.Status now = polls.status();
-    return config.descriptor().figures(now == null ? 0 : now.size());
+    return survey.queue().stream().toList();
   }
 
   @Override
@@ -262,60 +295,55 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
   }
 
   @Override
-  public void setPeers(PeerEndpoints peers) {
-    survey.setPeers(peers);
-  }
-
-  @Override
   public byte[] respond(String member, byte[] request) {
     return new byte[0];
   }
 
+  /** The response to a later release's type of request is empty. */
   @Override
   public CompletableFuture<byte[]> respondAsync(String member, byte[] request) {
-    return survey.respond(request);
+    FieldReader from = new FieldReader("the request", request);
+    OverrideWorker current = worker;
+    int type = current != null && from.hasRemaining() ? from.readU8() : 0;
+    if (current != null && type == ApplyRequests.REQUEST_TYPE) {
+      CompletableFuture<byte[]> response = current.requests.add(from);
+      current.wakeUp();
+      return response;
+    }
+    return switch (type) {
+      case BalancerSurvey.REQUEST_TYPE -> survey.respond(from);
+      case CertificateStore.REQUEST_TYPE -> certificates.respond(member, from);
+      default -> CompletableFuture.completedFuture(new byte[0]);
+    };
   }
 
   @Override
   public void start(Intake intake) {
-    // The leader proposes its changes like every other member.
+    // Overrides come from commands, which every member proposes itself.
   }
 
   @Override
   public void stop() {
-    // Polling continues in every Raft role.
+    // Writing continues in every Raft role.
   }
 
-  @Override
-  public void resync() {
-    polls.requestPoll();
-  }
-
-  /**
-   * Polls once more, and waits for that, so that a reopened endpoint finds the current state file.
-   */
+  /** Waits for the last write, so that a reopened endpoint finds the current files. */
   @Override
   public void close() {
     survey.close();
-    polls.close();
-    MemberRuntime.Worker polling = thread;
-    if (polling != null) {
+    certificates.close();
+    OverrideWorker current = worker;
+    MemberRuntime.Worker running = thread;
+    if (current != null && running != null) {
+      current.close();
       try {
-        awaitEnd(polling);
-        polling.interrupt();
-        awaitEnd(polling);
+        runtime.await(running.ended(), MAX_WAIT);
+      } catch (ExecutionException | TimeoutException e) {
+        log.debug("The last write of {} has not ended in time.", config.kind().word(), e);
       } catch (InterruptedException e) {
-        polling.interrupt();
         Thread.currentThread().interrupt();
       }
-    }
-  }
-
-  private void awaitEnd(MemberRuntime.Worker polling) throws InterruptedException {
-    try {
-      runtime.await(polling.ended(), MAX_WAIT);
-    } catch (ExecutionException | TimeoutException e) {
-      log.debug("The last poll of {} has not ended in time.", config.kind().word(), e);
+      running.interrupt();
     }
   }
 }

@@ -11,52 +11,33 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
-import java.io.IOException;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** Opens the endpoint for one kind of overrides, and defines how they are displayed. */
 public final class OverrideEndpoints implements EndpointFactory {
   private final MemberRuntime runtime;
-  private final OverrideKind descriptor;
-  private final @Nullable OverrideConfig config;
-  private final EndpointFactory stickTables;
+  private final OverrideConfig config;
 
-  /**
-   * @param config null if the settings select nothing
-   * @param stickTables the factory for the same HAProxy's stick tables
-   */
-  public OverrideEndpoints(
-      MemberRuntime runtime,
-      OverrideKind descriptor,
-      @Nullable OverrideConfig config,
-      EndpointFactory stickTables) {
+  public OverrideEndpoints(MemberRuntime runtime, OverrideConfig config) {
     this.runtime = runtime;
-    this.descriptor = descriptor;
     this.config = config;
-    this.stickTables = stickTables;
   }
 
   @Override
   public Kind kind() {
-    return descriptor.recordKind();
-  }
-
-  public boolean isConfigured() {
-    return config != null;
+    return config.kind();
   }
 
   @Override
   public Endpoint open(Feed feed) {
-    if (config == null) {
-      throw new IllegalArgumentException("its setting, " + descriptor.settingName() + ", is empty");
-    }
     return new OverrideEndpoint(runtime, config);
   }
 
   @Override
-  public boolean takesNewClients(Feed feed, TableView table) throws IOException {
-    return stickTables.takesNewClients(feed, table);
+  public boolean takesNewClients(Feed feed, TableView table) {
+    return false;
   }
 
   @Override
@@ -66,7 +47,21 @@ public final class OverrideEndpoints implements EndpointFactory {
 
   @Override
   public Fields identityOf(SessionKey key) {
-    return descriptor.describeKey(((OpaqueKey) key).key().latin1());
+    String text = ((OpaqueKey) key).key().latin1();
+    if (kind() == Kind.HAPROXY_SERVER && text.indexOf(' ') > 0) {
+      return Fields.of(
+          "key",
+          text,
+          "server",
+          ServerSetting.serverOf(text),
+          "setting",
+          ServerSetting.wordOf(text));
+    }
+    return Fields.of(
+        "key",
+        text.equals(MapVersions.HEAD)
+            ? "(all)"
+            : MapVersions.isPart(text) ? "(part " + text.strip() + ")" : text);
   }
 
   @Override
@@ -75,28 +70,54 @@ public final class OverrideEndpoints implements EndpointFactory {
     if (override == null) {
       return Fields.of("text", "(written by a newer ssyncd release)", "usedMs", record.usedMs());
     }
-    List<String> values = Occurrence.valuesOf(override.occurrences());
+    List<String> values = override.values();
     List<String> configured = override.configured();
-    String change;
-    if (override.isReversion() && override.alsoReplaces().isEmpty()) {
-      change = "reverted";
-    } else if (values.isEmpty() || configured.isEmpty()) {
-      change = values.isEmpty() ? "deleted" : "added";
-    } else {
-      change = values.equals(configured) && !override.isReversion() ? "moved" : "changed";
+    String change = describeChange(override);
+    if (MapVersions.isHeadOrPart(override.key())) {
+      values =
+          List.of(change.equals("part") ? "(entries)" : MapVersions.size(override) + " entries");
+      configured = List.of("(the file)");
     }
     String summary =
         kind().hasSecretContents()
             ? change
-            : join(values) + " (configured: " + join(configured) + ")";
+            : Objects.requireNonNullElse(join(values), change)
+                + " (configured: "
+                + Objects.requireNonNullElse(join(configured), "none")
+                + ")";
     return Fields.of(
-        "text", summary + " on " + Bytes.utf8(override.member()).latin1(),
-        "change", change,
-        "value", join(values),
-        "configured", join(configured),
-        "member", override.member(),
-        "supersededOn", override.isReversion() ? "" : String.join(", ", override.supersededOn()),
-        "usedMs", record.usedMs());
+        "text",
+        summary + " on " + Bytes.utf8(override.member()).latin1(),
+        "change",
+        change,
+        "value",
+        join(values),
+        "configured",
+        join(configured),
+        "member",
+        override.member(),
+        "user",
+        override.sent() == null ? null : override.sent().user(),
+        "supersededOn",
+        override.isReversion() ? "" : String.join(", ", override.supersededOn()),
+        "usedMs",
+        record.usedMs());
+  }
+
+  private static String describeChange(OverrideRecord override) {
+    List<String> values = override.values();
+    if (MapVersions.isPart(override.key())) {
+      return "part";
+    } else if (override.isReversion() && override.alsoReplaces().isEmpty()) {
+      return "reverted";
+    } else if (values.isEmpty() || override.configured().isEmpty()) {
+      return values.isEmpty() ? "deleted" : "added";
+    }
+    return override.scope().kind() == Kind.HAPROXY_MAP
+            && values.equals(override.configured())
+            && !override.isReversion()
+        ? "moved"
+        : "changed";
   }
 
   private static @Nullable String join(List<String> values) {

@@ -4,6 +4,7 @@ import io.ssyncd.log.io.Checksums;
 import io.ssyncd.log.io.FieldReader;
 import io.ssyncd.log.io.FieldWriter;
 import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
@@ -16,19 +17,21 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The replicated difference between one server setting or map key and the configuration files.
+ * The replicated difference between one server setting, map key or certificate and the
+ * configuration files.
  *
  * <p>The record's value is {@code version u8 = 1 | key | member | occurrences | configured |
- * alsoReplaces | supersededOn}; see {@link FieldWriter}. Its key is {@link #recordKey}.
+ * alsoReplaces | supersededOn | sent}; see {@link FieldWriter}. Its key is {@link #recordKey}.
  *
  * @param key a map's key, or a server and its setting, such as {@code web1 state}
  * @param member the member on which the change was made
- * @param changedMs when that member found the change
+ * @param changedMs when the command was sent
  * @param occurrences the values that apply; empty if the key was deleted
  * @param configured the values that the files of that member had
  * @param alsoReplaces the hashes of other values that balancers had configured at that time
  * @param supersededOn the balancers that do not need it, because they have loaded other values
  *     since, have these values in their files, lack the key, or have another server under it
+ * @param sent null if release 1.2.0 or 1.3.0 has found the change in HAProxy
  */
 record OverrideRecord(
     Scope scope,
@@ -38,11 +41,18 @@ record OverrideRecord(
     List<Occurrence> occurrences,
     List<String> configured,
     List<Long> alsoReplaces,
-    List<String> supersededOn) {
+    List<String> supersededOn,
+    @Nullable Sent sent) {
   private static final int VERSION = 1;
 
-  /** The value in {@code alsoReplaces} that is no hash, but means {@link #isReplacedAtOrigin}. */
-  private static final long REPLACED_AT_ORIGIN = 0;
+  /**
+   * The command that has made the change.
+   *
+   * @param user the Unix user that has sent it
+   * @param parent the {@link OverrideRecord#changeId} of the server's definition or the map's
+   *     version at that time, or 0
+   */
+  record Sent(long id, String user, long parent) {}
 
   /** The length of a SHA-256 hash in hexadecimal. */
   private static final int HASH_DIGITS = 64;
@@ -54,12 +64,19 @@ record OverrideRecord(
         || opaque.value().at(0) != VERSION) {
       return null;
     }
-    return decode(
-        opaque.key().scope(),
-        opaque.usedMs(),
-        new FieldReader("the data", opaque.value().toArray()));
+    FieldReader from = new FieldReader("the data", opaque.value().toArray());
+    return decode(opaque.key().scope(), opaque.usedMs(), from).withTrailer(from);
   }
 
+  /** Reads the field {@code sent}, if the input has it. */
+  OverrideRecord withTrailer(FieldReader from) {
+    return from.hasRemaining()
+        ? copy(
+            alsoReplaces, supersededOn, new Sent(from.readI64(), from.readUtf8(), from.readI64()))
+        : this;
+  }
+
+  /** Reads all fields but {@code sent}. */
   static OverrideRecord decode(Scope scope, long changedMs, FieldReader from) {
     if (from.readU8() != VERSION) {
       throw new IllegalArgumentException("an override has an unknown version");
@@ -72,7 +89,8 @@ record OverrideRecord(
         Occurrence.decode(from),
         from.readAll(from::readLatin1),
         from.readAll(from::readI64),
-        from.readAll(from::readUtf8));
+        from.readAll(from::readUtf8),
+        null);
   }
 
   void encode(FieldWriter to) {
@@ -81,12 +99,19 @@ record OverrideRecord(
     to.writeAll(configured, to::writeLatin1)
         .writeAll(alsoReplaces, to::writeI64)
         .writeAll(supersededOn, to::writeUtf8);
+    if (sent != null) {
+      to.writeI64(sent.id()).writeUtf8(sent.user()).writeI64(sent.parent());
+    }
   }
 
   OpaqueRecord toRecord() {
     FieldWriter value = new FieldWriter();
     encode(value);
-    return new OpaqueRecord(recordKey(scope, key), changedMs, Bytes.of(value.toByteArray()));
+    return new OpaqueRecord(recordKey(), changedMs, Bytes.of(value.toByteArray()));
+  }
+
+  OpaqueKey recordKey() {
+    return recordKey(scope, key);
   }
 
   /**
@@ -105,79 +130,76 @@ record OverrideRecord(
     return new OpaqueKey(scope, Bytes.of(bytes));
   }
 
+  static boolean isHashed(OpaqueKey key) {
+    return key.key().length() == OpaqueKey.MAX_KEY_BYTES;
+  }
+
+  List<String> values() {
+    return Occurrence.valuesOf(occurrences);
+  }
+
+  /** Returns what identifies the server at the origin, or an empty text if the key does. */
+  String target() {
+    return scope.kind() == Kind.HAPROXY_SERVER && !occurrences.isEmpty()
+        ? occurrences.get(0).previous().key()
+        : "";
+  }
+
   /**
    * Returns whether the operator has restored the configured values. Such a record lasts until all
-   * balancers have confirmed that their files agree. It reaches a balancer with other files, and
-   * defeats the older change of one that is cut off.
+   * balancers have applied it.
    */
   boolean isReversion() {
     return Occurrence.areAsConfigured(occurrences, configured);
   }
 
-  /** Returns whether the override has ended on the balancer on which the change was made. */
-  boolean hasEndedAtOrigin() {
-    return !isReversion() && supersededOn.contains(member);
+  boolean isRedundantWith(Loaded loaded) {
+    return Occurrence.areAsConfigured(occurrences, loaded.configured());
   }
 
-  /** Returns whether that balancer has reported {@link RuntimeState.Relevance#REPLACED}. */
-  boolean isReplacedAtOrigin() {
-    return alsoReplaces.contains(REPLACED_AT_ORIGIN);
-  }
-
-  OverrideRecord replacedAtOrigin() {
-    return withBalancers(union(alsoReplaces, List.of(REPLACED_AT_ORIGIN)), supersededOn);
-  }
-
-  /** Returns the change that takes back this override of a server. */
-  OverrideRecord revertedAt(long atMs) {
-    Occurrence old = occurrences.get(0);
-    Occurrence restored =
-        new Occurrence(configured.get(0), old.anchor(), old.previous(), old.line(), old.rank());
-    return new OverrideRecord(
-        scope, key, member, atMs, List.of(restored), configured, List.of(), List.of(member));
+  /** Returns whether a later definition of the server, or version of the map, has replaced this. */
+  boolean isVoidedBy(@Nullable OverrideRecord parent) {
+    return parent != null && (sent == null || sent.parent() != parent.changeId());
   }
 
   /**
    * Identifies the change without its time, which depends on the estimated offsets of the clocks.
    */
   long changeId() {
+    if (sent != null) {
+      return sent.id();
+    }
     FieldWriter bytes = new FieldWriter().writeUtf8(member);
     Occurrence.encode(occurrences, bytes);
-    return hash(bytes);
+    return hash(bytes) | 1;
   }
 
-  static boolean isHashed(OpaqueKey key) {
-    return key.key().length() == OpaqueKey.MAX_KEY_BYTES;
+  /** Returns whether the change was made to, or applied to, the values with this {@link #hash}. */
+  boolean replaces(long configuredHash) {
+    return hash(configured) == configuredHash || alsoReplaces.contains(configuredHash);
   }
 
-  /** Returns whether the change was made to, or has been applied to, these configured values. */
-  boolean replaces(List<String> values) {
-    return configured.equals(values)
-        || (!alsoReplaces.isEmpty() && alsoReplaces.contains(hash(values)));
-  }
-
-  /** Returns a copy that {@linkplain #replaces replaces} the values too. */
-  OverrideRecord alsoReplacing(List<String> values) {
-    return replaces(values)
+  OverrideRecord alsoReplacing(long configuredHash) {
+    return replaces(configuredHash)
         ? this
-        : withBalancers(union(alsoReplaces, List.of(hash(values))), supersededOn);
-  }
-
-  OverrideRecord changedAt(long atMs) {
-    return new OverrideRecord(
-        scope, key, member, atMs, occurrences, configured, alsoReplaces, supersededOn);
+        : withBalancers(union(alsoReplaces, List.of(configuredHash)), supersededOn);
   }
 
   OverrideRecord withBalancers(List<Long> newAlsoReplaces, List<String> newSupersededOn) {
+    return copy(newAlsoReplaces, newSupersededOn, sent);
+  }
+
+  private OverrideRecord copy(
+      List<Long> replaced, List<String> superseded, @Nullable Sent command) {
     return new OverrideRecord(
-        scope, key, member, changedMs, occurrences, configured, newAlsoReplaces, newSupersededOn);
+        scope, key, member, changedMs, occurrences, configured, replaced, superseded, command);
   }
 
   static <T extends Comparable<T>> List<T> union(List<T> some, List<T> others) {
     return Stream.concat(some.stream(), others.stream()).distinct().sorted().toList();
   }
 
-  private static long hash(List<String> values) {
+  static long hash(List<String> values) {
     FieldWriter bytes = new FieldWriter();
     return hash(bytes.writeAll(values, bytes::writeLatin1));
   }

@@ -17,21 +17,24 @@ record Proposal(Type type, String sender, OverrideRecord override) {
 
   /** The ordinals are sent and stored, so only append constants. */
   enum Type {
-    /** An operator has changed the key, possibly back to its configured values. */
+    /** A member of release 1.3.0 has found a change in its HAProxy. */
     CHANGE,
-    /** An operator has restored configured values that no record can hold. */
+    /** Such a member has found configured values that no record can hold. */
     DELETE,
     /** The override applies to the sender's configured values. */
     APPLIES,
     /** The sender's files have superseded the override, or have the same values. */
-    SUPERSEDED
+    SUPERSEDED,
+    /** A command to the cluster socket has changed the key. */
+    COMMAND,
+    /** A later definition of the server, or version of the map, has replaced the override. */
+    VOID
   }
 
   static Proposal of(OpaqueRecord record) {
-    return decode(
-        record.key().scope(),
-        record.usedMs(),
-        new FieldReader("the data", record.value().toArray()));
+    FieldReader from = new FieldReader("the data", record.value().toArray());
+    Proposal start = decode(record.key().scope(), record.usedMs(), from);
+    return new Proposal(start.type, start.sender, start.override.withTrailer(from));
   }
 
   static Proposal decode(Scope scope, long changedMs, FieldReader from) {
@@ -50,7 +53,7 @@ record Proposal(Type type, String sender, OverrideRecord override) {
   }
 
   OpaqueKey key() {
-    return OverrideRecord.recordKey(override.scope(), override.key());
+    return override.recordKey();
   }
 
   OpaqueRecord toRecord() {

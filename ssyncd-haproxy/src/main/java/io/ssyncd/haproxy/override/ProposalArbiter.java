@@ -12,8 +12,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides proposals on the leader. The later of two changes wins, so that a member that was cut off
- * cannot undo what has happened since. Confined to the ingest thread.
+ * Decides proposals on the leader. Commands apply in the order of their arrival. A member of
+ * release 1.3.0 can propose a change long after it was made, so there the later change wins.
+ * Confined to the ingest thread.
  */
 final class ProposalArbiter {
   private static final Logger log = LoggerFactory.getLogger(ProposalArbiter.class);
@@ -31,12 +32,26 @@ final class ProposalArbiter {
       Proposal proposal = Proposal.of(encoded);
       return switch (proposal.type()) {
         case APPLIES, SUPERSEDED -> decideReport(proposal, OverrideRecord.of(held), balancers);
+        case COMMAND -> decideCommand(proposal.override(), OverrideRecord.of(held));
+        case VOID ->
+            isSameChange(OverrideRecord.of(held), proposal.override())
+                ? new Mutation.Delete(proposal.key())
+                : null;
         case CHANGE, DELETE -> decideChange(proposal, held, state, nowMs);
       };
     } catch (IllegalArgumentException e) {
       log.warn("Ignoring an unreadable change to {}: {}", encoded.key().scope(), e.getMessage());
       return null;
     }
+  }
+
+  private static @Nullable Mutation decideCommand(
+      OverrideRecord command, @Nullable OverrideRecord held) {
+    return isSameChange(held, command) ? null : new Mutation.Put(command.toRecord());
+  }
+
+  private static boolean isSameChange(@Nullable OverrideRecord held, OverrideRecord seen) {
+    return held != null && held.changeId() == seen.changeId();
   }
 
   private @Nullable Mutation decideChange(
@@ -62,9 +77,7 @@ final class ProposalArbiter {
   private static @Nullable Mutation decideReport(
       Proposal report, @Nullable OverrideRecord held, Set<String> balancers) {
     OverrideRecord seen = report.override();
-    if (held == null
-        || !held.member().equals(seen.member())
-        || !held.occurrences().equals(seen.occurrences())) {
+    if (held == null || !isSameChange(held, seen)) {
       return null;
     }
     List<String> superseded =

@@ -1,88 +1,155 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.haproxy.admin.Server;
+import java.io.IOException;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
- * The columns of {@code show servers state} that concern overrides.
+ * One line of {@code show servers state}. Later releases of HAProxy only append columns.
  *
  * @param adminState the bits of {@code srv_admin_state}
- * @param dnsName the SRV record, or the host name and port, or empty for a fixed address
+ * @param checkState those of {@code srv_check_state}
+ * @param agentState those of {@code srv_agent_state}
  */
-record ServerRow(
-    String backend,
-    String name,
-    String address,
-    int adminState,
-    String weight,
-    String configuredWeight,
-    long secondsSinceChange,
-    boolean hasAgent,
-    String dnsName,
-    boolean hasSrvRecord) {
+record ServerRow(List<String> columns, int adminState, int checkState, int agentState) {
+  static final int WEIGHT = 7;
+  static final int CONFIGURED_WEIGHT = 8;
+  static final int HOST_NAME = 17;
+  static final int CHECK_PORT = 21;
+  static final int CHECK_ADDRESS = 22;
+  static final int AGENT_ADDRESS = 23;
+  static final int AGENT_PORT = 24;
+
+  static final int CHECK_CONFIGURED = 0x02;
+  static final int CHECK_ENABLED = 0x04;
+
+  private static final int BACKEND_ID = 0;
+  private static final int BACKEND = 1;
+  private static final int ID = 2;
+  private static final int NAME = 3;
+  private static final int ADDRESS = 4;
+  private static final int ADMIN_STATE = 6;
+  private static final int CHECK_STATE = 13;
+  private static final int AGENT_STATE = 14;
+  private static final int PORT = 18;
+  private static final int SRV_RECORD = 19;
+
   // The other bits of the admin state are inherited from a tracked server.
   private static final int FORCED_MAINTENANCE = 0x01;
   private static final int DISABLED_IN_FILE = 0x04;
   private static final int FORCED_DRAIN = 0x08;
   private static final int DNS_FAILURE = 0x20;
 
+  /** Returns the servers of a backend, given its name or {@code #id}, or none if it is unknown. */
+  static List<ServerRow> read(AdminSocket socket, String backend)
+      throws IOException, InterruptedException {
+    String output = socket.call("show servers state " + AdminSocket.quote(backend));
+    return output.startsWith("Can't find backend")
+        ? List.of()
+        : Server.parseLines(output, ServerRow::parse);
+  }
+
+  private static ServerRow parse(String line) {
+    String[] columns = line.split(" ", -1);
+    return new ServerRow(
+        Arrays.asList(columns),
+        Integer.parseInt(columns[ADMIN_STATE]),
+        Integer.parseInt(columns[CHECK_STATE]),
+        Integer.parseInt(columns[AGENT_STATE]));
+  }
+
   /**
-   * Returns what identifies each server on all balancers. That is its name, unless it shares a DNS
-   * name with other servers, because each balancer fills such slots in another order. A slot is
-   * identified by its address, and is omitted while it has none.
+   * Returns what identifies each server on all balancers, by its local name. That is its name,
+   * unless it shares a DNS name with other servers, because each balancer fills such slots in
+   * another order. A slot is identified by its address, and is omitted while it has none.
+   *
+   * @param rows the servers of one backend
    */
-  static Map<ServerRow, String> identify(List<ServerRow> rows) {
-    Map<ServerRow, String> identities = new HashMap<>();
+  static Map<String, String> identify(List<ServerRow> rows) {
+    Map<String, String> identities = new HashMap<>();
     for (List<ServerRow> pool :
-        rows.stream()
-            .collect(Collectors.groupingBy(row -> List.of(row.backend, row.dnsName)))
-            .values()) {
-      Map<String, List<ServerRow>> byAddress =
-          pool.stream()
-              .filter(row -> !row.address.isEmpty() && (row.adminState & DNS_FAILURE) == 0)
-              .collect(Collectors.groupingBy(ServerRow::address));
-      if (pool.size() == 1 || pool.get(0).dnsName.isEmpty()) {
-        pool.forEach(row -> identities.put(row, row.name));
-      } else {
-        // Servers with one address were not filled by a resolver, so their names are stable.
-        byAddress.forEach(
-            (address, slots) ->
-                slots.forEach(row -> identities.put(row, slots.size() == 1 ? address : row.name)));
+        rows.stream().collect(Collectors.groupingBy(ServerRow::dnsName)).values()) {
+      if (pool.size() == 1 || pool.get(0).dnsName().isEmpty()) {
+        pool.forEach(row -> identities.put(row.name(), row.name()));
+        continue;
       }
+      // Servers with one address were not filled by a resolver, so their names are stable.
+      pool.stream()
+          .filter(row -> !row.address().isEmpty() && (row.adminState & DNS_FAILURE) == 0)
+          .collect(Collectors.groupingBy(ServerRow::address))
+          .forEach(
+              (address, slots) ->
+                  slots.forEach(
+                      row -> identities.put(row.name(), slots.size() == 1 ? address : row.name())));
     }
     return identities;
   }
 
-  /** An agent sets both settings, and an SRV record sets the weight. */
-  List<String> replicatedSettings() {
-    return hasAgent
-        ? List.of()
-        : hasSrvRecord
-            ? List.of(ServerSetting.STATE)
-            : List.of(ServerSetting.STATE, ServerSetting.WEIGHT);
+  /** Finds a server by its name or its {@code #id}. */
+  static @Nullable ServerRow find(List<ServerRow> rows, String server) {
+    return rows.stream()
+        .filter(row -> row.name().equals(server) || server.equals("#" + row.id()))
+        .findFirst()
+        .orElse(null);
   }
 
-  /** Returns the argument of {@code set server} for the state or the weight. */
-  String valueOf(String setting) {
-    return setting.equals(ServerSetting.STATE) ? state() : weight;
+  /** Returns an empty text for a value that is not set. */
+  String column(int index) {
+    String text = index < columns.size() ? columns.get(index) : "";
+    return text.equals("-") ? "" : text;
+  }
+
+  String backendId() {
+    return columns.get(BACKEND_ID);
+  }
+
+  String backend() {
+    return columns.get(BACKEND);
+  }
+
+  String id() {
+    return columns.get(ID);
+  }
+
+  String name() {
+    return columns.get(NAME);
   }
 
   String fullName() {
-    return backend + "/" + name;
+    return backend() + "/" + name();
+  }
+
+  String port() {
+    return column(PORT);
+  }
+
+  /** Returns {@code IP:PORT}, or an empty text for a Unix socket or an unresolved name. */
+  String address() {
+    return column(ADDRESS).isEmpty() ? "" : column(ADDRESS) + ":" + port();
+  }
+
+  boolean hasSrvRecord() {
+    return !column(SRV_RECORD).isEmpty();
+  }
+
+  /** Returns the SRV record, or the host name and port, or an empty text for a fixed address. */
+  String dnsName() {
+    return hasSrvRecord()
+        ? column(SRV_RECORD)
+        : column(HOST_NAME).isEmpty() ? "" : column(HOST_NAME) + ":" + port();
   }
 
   /**
    * Returns the address as an operator gives it. Unlike {@link #address}, DNS does not change it.
    */
   String target() {
-    return dnsName.isEmpty() ? address : dnsName;
-  }
-
-  /** Returns whether the server is behind a socket or a loopback address. */
-  boolean isLocal() {
-    return target().isEmpty() || address.startsWith("127.") || address.matches("::1:\\d+");
+    return dnsName().isEmpty() ? address() : dnsName();
   }
 
   String state() {
@@ -91,7 +158,7 @@ record ServerRow(
         : (adminState & FORCED_DRAIN) != 0 ? "drain" : "ready";
   }
 
-  boolean isDisabledInFile() {
-    return (adminState & DISABLED_IN_FILE) != 0;
+  String configuredState() {
+    return (adminState & DISABLED_IN_FILE) != 0 ? "maint" : "ready";
   }
 }

@@ -24,7 +24,8 @@ class ProposalArbiterTest {
         List.of(Occurrence.ofSetting(value, "")),
         List.of("1"),
         List.of(),
-        List.of());
+        List.of(),
+        null);
   }
 
   private final ProposalArbiter arbiter = new ProposalArbiter();
@@ -54,6 +55,35 @@ class ProposalArbiterTest {
     assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), null, 101)).isNull();
     assertThat(decide(Proposal.Type.CHANGE, weight("two", "3", 100), null, 99))
         .isInstanceOf(Mutation.Put.class);
+  }
+
+  private static OverrideRecord command(long id, long changedMs) {
+    OverrideRecord plain = weight("one", "7", changedMs);
+    return new OverrideRecord(
+        plain.scope(),
+        plain.key(),
+        "one",
+        changedMs,
+        plain.occurrences(),
+        plain.configured(),
+        List.of(),
+        List.of(),
+        new OverrideRecord.Sent(id, "root", 0));
+  }
+
+  @Test
+  void commandsApplyInTheOrderOfTheLogAndOnlyOnce() {
+    assertThat(decide(Proposal.Type.COMMAND, command(3, 100), command(1, 101), 0))
+        .isEqualTo(new Mutation.Put(command(3, 100).toRecord()));
+    assertThat(decide(Proposal.Type.COMMAND, command(3, 100), null, 101)).isNotNull();
+    assertThat(decide(Proposal.Type.COMMAND, command(3, 100), command(3, 100), 0)).isNull();
+  }
+
+  @Test
+  void aVoidedOverrideDoesNotTakeItsSuccessorWithIt() {
+    assertThat(decide(Proposal.Type.VOID, command(1, 100), command(3, 100), 0)).isNull();
+    assertThat(decide(Proposal.Type.VOID, command(1, 100), command(1, 100), 0))
+        .isInstanceOf(Mutation.Delete.class);
   }
 
   @Test

@@ -31,6 +31,7 @@ class ReleasedOverridesTest {
   private static final List<String> TYPES = List.of("CHANGE", "DELETE", "APPLIES", "SUPERSEDED");
   private static final Scope MAP = new Scope(Kind.HAPROXY_MAP, "/etc/haproxy/routes.map");
   private static final String TARGET = "10.1.0.11:8080";
+  private static final Occurrence.Anchor SPARE = new Occurrence.Anchor("10.1.0.11", 0, 0);
   private static final DeploymentGoal GOAL =
       new DeploymentGoal("shop", "web1", TARGET, "drain", /* idle= */ true);
   private static final OverrideRecord OVERRIDE =
@@ -46,11 +47,12 @@ class ReleasedOverridesTest {
                       new Occurrence.Anchor("/b", 3, 4),
                       5,
                       6),
-                  Occurrence.ofSetting("maint", "10.1.0.11")),
+                  new Occurrence("maint", SPARE, Occurrence.Anchor.NONE, 0, Occurrence.IN_FILE)),
               List.of("configured"),
               List.of(),
-              List.of("lb3"))
-          .alsoReplacing(List.of("configured on lb2"));
+              List.of("lb3"),
+              null)
+          .alsoReplacing(OverrideRecord.hash(List.of("configured on lb2")));
 
   /** Records the baseline in the given directory, for {@code scripts/record-baseline}. */
   public static void main(String[] args) throws Exception {
@@ -90,9 +92,7 @@ class ReleasedOverridesTest {
     OverrideRecord override =
         OverrideRecord.of(new OpaqueRecord(serverOverride().toRecord().key(), AT_MS, value));
     assertThat(override).isEqualTo(serverOverride());
-    assertThat(ServerInstance.targetOf(override)).isEqualTo(TARGET);
-    assertThat(ServerInstance.followsAddition(override)).isTrue();
-    assertThat(override.isReplacedAtOrigin()).isTrue();
+    assertThat(override.target()).isEqualTo(TARGET);
   }
 
   @ParameterizedTest
@@ -107,23 +107,21 @@ class ReleasedOverridesTest {
         .isNotEmpty();
   }
 
+  /** Release 1.3.0 has further facts about the server in the position and in alsoReplaces. */
   private static OverrideRecord serverOverride() {
     Occurrence stamped =
-        new ServerInstance(TARGET, AT_MS - 9000, AT_MS - 8000, ServerInstance.Cause.ADDED)
-            .stamp(
-                Occurrence.ofSetting("maint", "10.1.0.11"),
-                /* withTarget= */ true,
-                new ServerSetting.Read(AT_MS - 1000, AT_MS, false, /* followsAddition= */ true));
+        new Occurrence(
+            "maint", SPARE, new Occurrence.Anchor(TARGET, (int) AT_MS, 1), 9, Occurrence.IN_FILE);
     return new OverrideRecord(
-            new Scope(Kind.HAPROXY_SERVER, "shop"),
-            "web1 state",
-            "lb1",
-            AT_MS,
-            List.of(stamped),
-            List.of("ready"),
-            List.of(),
-            List.of())
-        .replacedAtOrigin();
+        new Scope(Kind.HAPROXY_SERVER, "shop"),
+        "web1 state",
+        "lb1",
+        AT_MS,
+        List.of(stamped),
+        List.of("ready"),
+        List.of(0L),
+        List.of(),
+        null);
   }
 
   private static Proposal proposal(String type) {

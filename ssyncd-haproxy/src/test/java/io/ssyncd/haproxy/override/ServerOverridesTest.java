@@ -2,332 +2,345 @@ package io.ssyncd.haproxy.override;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.ssyncd.session.OpaqueKey;
-import io.ssyncd.session.Scope;
-import io.ssyncd.source.nft.MapGlobs;
-import io.ssyncd.testkit.InMemoryReplicatedState;
+import io.ssyncd.session.Kind;
+import io.ssyncd.testkit.HaproxyProcess;
+import io.ssyncd.testkit.differential.NameServer;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.UnixDomainSocketAddress;
+import java.nio.channels.SocketChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
-import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Collectors;
+import java.util.Random;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 @Tag("haproxy")
-class ServerOverridesTest extends OverrideFixture {
-  private static final String BACKEND =
+class ServerOverridesTest extends SocketFixture {
+  static final String FARM =
       """
       backend shop
         balance roundrobin
-        server a $DIR/a.sock weight 10
-        server b $DIR/b.sock disabled
-        server agent 127.0.0.1:9 agent-check agent-port 9
-        server-template slot 2 localhost:9
+        server web1 127.0.0.11:80
+        server web2 127.0.0.12:80
       """;
 
-  @Override
-  OverrideKind descriptor() {
-    return OverrideKind.SERVERS;
+  private static final String DNS_FARM =
+      """
+      resolvers dns
+        nameserver only 127.0.0.1:%d
+        timeout resolve 100ms
+        hold valid 100ms
+        hold obsolete 100ms
+      backend shop
+        server-template web 3 app.test:80 resolvers dns resolve-prefer ipv4 init-addr none
+      """;
+
+  private static String stateOf(Balancer balancer, String server) throws IOException {
+    return servers(balancer.haproxy).get(server).split(" ", -1)[1];
   }
 
-  @Override
-  String prepare() {
-    return BACKEND;
-  }
-
-  @Override
-  List<String> initialSelection() {
-    return List.of("shop");
-  }
-
-  static String show(Balancer balancer, String server) throws IOException {
-    return ServerListing.parseAll(
-            balancer.haproxy.command("show servers state"), new MapGlobs(List.of("shop")))
-        .stream()
-        .filter(row -> row.name().equals(server))
-        .map(row -> row.state() + " " + row.weight())
-        .collect(Collectors.joining());
-  }
-
-  private void assertBoth(String server, String expected) throws Exception {
-    settle();
-    assertThat(List.of(show(one, server), show(two, server))).containsOnly(expected);
-  }
-
-  @Test
-  void changesApplyEverywhereAndAReturnToTheFileDeletesThem() throws Exception {
-    one.run("set server shop/a state drain");
-    two.run("set weight shop/a 50%; enable server shop/b");
-    assertBoth("a", "drain 5");
-    assertBoth("b", "ready 1");
-    assertThat(two.warnings())
-        .contains("haproxy-servers-held", "shop/a (drain)")
-        .doesNotContain("shop/b");
-    two.run("set server shop/a state ready; set weight shop/a 10; disable server shop/b");
-    assertBoth("a", "ready 10");
-    assertBoth("b", "maint 1");
-    eventually(() -> assertThat(overrideCount()).isZero());
-  }
-
-  @Test
-  void leaderWithoutAnAdminSocketIsReadyUntilItMissesAnOverride() throws Exception {
-    one.stopDaemon();
-    Files.delete(one.haproxy.adminSocket());
-    one.startDaemon();
-    eventually(() -> assertThat(one.warnings()).contains("cannot use HAProxy's admin socket"));
-    assertThat(one.isReady()).isTrue();
-    two.run("set server shop/a state drain");
-    eventually(() -> assertThat(one.isReady()).isFalse());
-  }
-
-  @Test
-  void agentsAreExcludedAndNamed() throws Exception {
-    one.run("disable server shop/agent");
-    settle();
-    assertThat(List.of(show(one, "agent"), show(two, "agent")))
-        .containsExactly("maint 1", "ready 1");
-    assertThat(two.warnings()).contains("haproxy-servers-excluded", "shop/agent");
-  }
-
-  @Test
-  void templateSlotsAreIdentifiedByTheirAddress() throws Exception {
-    one.haproxy.command(
-        "set server shop/slot1 addr 127.0.0.2; set server shop/slot2 addr 127.0.0.3");
-    two.haproxy.command(
-        "set server shop/slot1 addr 127.0.0.3; set server shop/slot2 addr 127.0.0.2");
-    settle();
-    one.run("disable server shop/slot1");
-    settle();
-    assertThat(List.of(show(two, "slot1"), show(two, "slot2")))
-        .containsExactly("ready 1", "maint 1");
-    two.haproxy.command("set server shop/slot2 addr 127.0.0.4");
-    settle();
-    assertThat(List.of(show(one, "slot1"), show(two, "slot2")))
-        .containsExactly("maint 1", "ready 1");
-  }
-
-  @Test
-  void slotsThatShareAnAddressAfterAReloadFollowItsOverride() throws Exception {
-    one.haproxy.command("set server shop/slot2 addr 127.0.0.3");
-    settle();
-    one.run("disable server shop/slot1");
-    settle();
-    assertThat(List.of(show(one, "slot2"), show(two, "slot1"), show(two, "slot2")))
-        .containsExactly("ready 1", "maint 1", "maint 1");
-  }
-
-  @Test
-  void aPlaceholderIsNeverEnabledWithoutItsAddress() throws Exception {
-    String spares = BACKEND + "  server-template spare 2 127.0.0.9:9 disabled";
-    one.haproxy.configure(spares + "\n  server other 127.0.0.5:9 disabled");
-    two.haproxy.configure(spares + "\n  server other 127.0.0.9:9 disabled");
-    one.reload();
-    two.reload();
-    one.haproxy.command("set server shop/spare1 addr 127.0.0.2; enable server shop/spare1");
-    one.run("enable server shop/spare2");
-    assertBoth("spare2", "ready 1");
-    assertThat(List.of(show(one, "spare1"), show(two, "spare1")))
-        .containsExactly("ready 1", "maint 1");
-    assertThat(one.warnings()).contains("shop/spare1 (address set at run time)");
-    assertThat(two.isReady()).isTrue();
-
-    one.run("enable server shop/other");
-    settle();
-    assertThat(show(two, "other")).isEqualTo("maint 1");
-    assertThat(two.isReady()).isFalse();
-  }
-
-  @Test
-  void anAddedServerStaysInMaintenanceUntilItIsEnabled() throws Exception {
-    one.haproxy.command("add server shop/new 127.0.0.1:9");
-    settle();
-    one.run("enable server shop/new");
-    two.haproxy.command("add server shop/new 127.0.0.1:9");
-    settle();
-    assertThat(List.of(show(one, "new"), show(two, "new"))).containsExactly("ready 1", "maint 1");
-    two.run("enable server shop/new");
-    settle();
-    two.run("disable server shop/new");
-    assertBoth("new", "maint 1");
-  }
-
-  @Test
-  void changesAroundAReloadSurviveItAndARestart() throws Exception {
-    one.run("disable server shop/a");
-    one.haproxy.reload();
-    one.run("set weight shop/a 3");
-    eventually(() -> assertThat(show(one, "a")).isEqualTo("maint 3"));
-    assertBoth("a", "maint 3");
-    two.haproxy.close();
-    two.haproxy.start();
-    assertBoth("a", "maint 3");
-  }
-
-  @Test
-  void aRollingDeploymentSupersedesOnlyTheValueThatItChanges() throws Exception {
-    one.run("set weight shop/a 3; set server shop/a state drain");
-    settle();
-    two.haproxy.configure(BACKEND.replace("weight 10", "weight 20"));
-    two.reload();
-    assertThat(List.of(show(one, "a"), show(two, "a"))).containsExactly("drain 3", "drain 20");
-    assertThat(two.warnings()).contains("haproxy-overrides-superseded");
-    one.haproxy.configure(BACKEND.replace("weight 10", "weight 20"));
-    one.reload();
-    eventually(() -> assertThat(overrideCount()).isEqualTo(1));
-    two.haproxy.configure(BACKEND);
-    two.reload();
-    assertThat(show(two, "a")).isEqualTo("drain 10");
-  }
-
-  @Test
-  void aChangeReplacesAValueThatAnotherBalancerHadLoadedBefore() throws Exception {
-    two.haproxy.configure(BACKEND.replace("weight 10", "weight 20"));
-    two.reload();
-    one.run("set weight shop/a 3");
-    assertBoth("a", "ready 3");
-    OpaqueKey key = OverrideRecord.recordKey(new Scope(kind(), "shop"), "a weight");
-    eventually(
-        () -> assertThat(OverrideRecord.of(cluster.table().get(key)).alsoReplaces()).hasSize(1));
-    two.reload();
-    assertBoth("a", "ready 3");
-  }
-
-  @Test
-  void aChangeWithoutAQuorumOutlastsBothProcessesAndLosesToALaterOne() throws Exception {
-    two.hasQuorum = false;
-    two.run("disable server shop/a; set weight shop/a 3");
-    two.poll();
-    two.stopDaemon();
-    two.haproxy.close();
-    two.haproxy.start();
-    two.startDaemon();
-    one.run("set weight shop/a 7");
-    settle();
-    assertThat(List.of(show(one, "a"), show(two, "a"))).containsExactly("ready 7", "maint 3");
-    two.hasQuorum = true;
-    assertBoth("a", "maint 7");
-  }
-
-  @Test
-  void aChangeWithoutAQuorumLosesToALaterReturnToTheFile() throws Exception {
-    one.run("set weight shop/a 7");
-    settle();
-    two.hasQuorum = false;
-    two.run("set weight shop/a 3");
-    two.poll();
-    one.run("set weight shop/a 10");
-    settle();
-    two.hasQuorum = true;
-    assertBoth("a", "ready 10");
-    eventually(() -> assertThat(overrideCount()).isZero());
-  }
-
-  @Test
-  void aRestartedDaemonTellsItsOwnWritesFromAnOperators() throws Exception {
-    one.run("disable server shop/a");
-    settle();
-    two.stopDaemon();
-    one.run("enable server shop/a");
-    two.run("set weight shop/a 3");
-    settle();
-    two.startDaemon();
-    assertBoth("a", "ready 3");
-  }
-
-  @Test
-  void aReplicaThatHasNotCaughtUpUndoesNothing() throws Exception {
-    one.run("disable server shop/a");
-    settle();
-    two.stopDaemon();
-    two.caughtUp = false;
-    two.replica = new InMemoryReplicatedState().table();
-    two.startDaemon();
-    assertBoth("a", "maint 10");
-  }
-
-  @Test
-  void changesFromBeforeTheFirstStartAreAdopted() throws Exception {
-    two.stopDaemon();
-    Files.delete(directory.resolve("two-data/haproxy-server.state"));
-    two.run("disable server shop/a");
-    two.startDaemon();
-    assertBoth("a", "maint 10");
-  }
-
-  @Test
-  void anOutdatedServerStateFileIsNoChange() throws Exception {
-    Path file = directory.resolve("server-state");
-    one.run("disable server shop/a");
-    // The tenth column is the age of the state, in seconds.
-    Files.writeString(
-        file,
-        one.haproxy
-            .command("show servers state")
-            .replaceAll("(?m)^((?:[^#\\s]+ ){9})\\d+", "$1600"));
-    one.run("enable server shop/a");
-    one.haproxy.configure(
-        BACKEND + "  load-server-state-from-file global\nglobal\n  server-state-file " + file);
-    one.haproxy.reload();
-    assertThat(show(one, "a")).isEqualTo("maint 10");
-    eventually(() -> assertThat(show(one, "a")).isEqualTo("ready 10"));
-    assertBoth("a", "ready 10");
-  }
-
-  @Test
-  void aBalancerThatCannotApplyAChangeIsNotReady() throws Exception {
-    two.haproxy.configure(BACKEND.replace("roundrobin", "static-rr"));
-    two.reload();
-    one.run("set weight shop/a 3; disable server shop/a");
-    settle();
-    assertThat(show(two, "a")).isEqualTo("maint 10");
-    assertThat(two.isReady()).isFalse();
-    one.run("set weight shop/a 10");
-    settle();
-    assertThat(two.isReady()).isTrue();
-
-    two.stopDaemon();
-    two.selection = List.of("other");
-    two.startDaemon();
-    settle();
-    assertThat(two.isReady()).isFalse();
-    assertThat(two.warnings()).contains("haproxy.server-states does not select it", "lists other");
-  }
-
-  @Test
-  void aChangeSurvivesTheCleanupOfTheRecordThatItFollows() throws Exception {
-    two.run("disable server shop/a");
-    settle();
-    one.stopDaemon();
-    two.run("enable server shop/a");
-    settle();
-    two.hasQuorum = false;
-    two.run("set server shop/a state drain");
-    two.poll();
-    one.startDaemon();
-    eventually(() -> assertThat(overrideCount()).isZero());
-
-    two.hasQuorum = true;
-
-    assertBoth("a", "drain 10");
-  }
-
-  @Test
-  void aRollbackDoesNotReviveAnOverrideThatTheFileHadTakenOver() throws Exception {
-    one.run("set weight shop/a 3");
-    settle();
-    for (String file : List.of(BACKEND.replace("weight 10", "weight 3"), BACKEND)) {
-      two.haproxy.configure(file);
-      two.reload();
+  /** Returns all that the commands of this test can change. */
+  private static List<String> describe(HaproxyProcess haproxy) throws IOException {
+    List<String> facts = new ArrayList<>();
+    servers(haproxy).forEach((name, text) -> facts.add(name + " " + text));
+    for (String line : haproxy.command("show servers state shop").lines().skip(2).toList()) {
+      String[] columns = line.split(" ", -1);
+      if (columns.length > 1) {
+        facts.add(columns[3] + " check " + (Integer.parseInt(columns[13]) & 4));
+      }
     }
-    settle();
-
-    assertThat(List.of(show(one, "a"), show(two, "a"))).containsExactly("ready 3", "ready 10");
+    for (String line : haproxy.command("show stat shop 4 -1").lines().skip(1).toList()) {
+      String[] columns = line.split(",", -1);
+      if (columns.length > 1) {
+        facts.add(columns[1] + " maxconn " + columns[6]);
+      }
+    }
+    return facts.stream().sorted().toList();
   }
 
   @Test
-  void aWriteDoesNotOverwriteACommandThatArrivesWhileItsPlanIsSaved() throws Exception {
-    assertThat(raceWithWrite(new Scope(kind(), "shop"), "a weight", "5", "set weight shop/a 77"))
-        .containsExactly("77");
+  void randomCommandsEqualThoseToAPlainHaproxyAndSurviveAnything() throws IOException {
+    long seed = Long.getLong("ssyncd.seed", System.nanoTime());
+    Random random = new Random(seed);
+    String farm = FARM + "  server web3 127.0.0.13:80 disabled check inter 1h weight 5\n";
+    HaproxyProcess plain = startPlain(farm);
+    // With HAProxy 2.6, a slow daemon would let the script keep a server from being deleted.
+    loadsStartScript = !luaPinsServers(plain);
+    List<Balancer> all = List.of(start(farm), start(farm));
+    List<String> forms =
+        List.of(
+            "disable server %s",
+            "disable server %s; del server %1$s",
+            "enable server %s",
+            "set server %s state drain",
+            "set weight %s %d",
+            "set weight %s 100%%",
+            "set server %s addr 127.0.1.%d",
+            "set server %s addr 127.0.0.11 port 8%d",
+            "set maxconn server %s %d",
+            "disable health %s",
+            "enable health %s",
+            "add server %s 127.0.2.%d:80 check inter 1h");
+    List<String> history = new ArrayList<>();
+    for (int step = 0; step < 120; step++) {
+      Balancer balancer = all.get(random.nextInt(2));
+      switch (random.nextInt(20)) {
+        case 0 -> {
+          history.add("reload " + balancer.name);
+          balancer.reload();
+        }
+        case 1 -> {
+          history.add("restart daemon and reload " + balancer.name);
+          balancer.stopDaemon();
+          balancer.haproxy.reload();
+          balancer.startDaemon();
+        }
+        case 2 -> {
+          history.add("restart daemon " + balancer.name);
+          balancer.stopDaemon();
+          balancer.startDaemon();
+        }
+        default -> {
+          String command =
+              forms
+                  .get(random.nextInt(forms.size()))
+                  .formatted("shop/web" + (1 + random.nextInt(4)), 1 + random.nextInt(3));
+          history.add(balancer.name + ": " + command);
+          assertThat(balancer.send(command))
+              .as("seed %d: %s", seed, history)
+              .isEqualTo(plain.command(command));
+        }
+      }
+      List<String> expected = describe(plain);
+      for (Balancer each : all) {
+        assertThat(describe(each.haproxy))
+            .as("%s, seed %d: %s", each.name, seed, history)
+            .isEqualTo(expected);
+      }
+    }
+    assertThat(describe(start(farm).haproxy))
+        .as("a new host, seed %d", seed)
+        .isEqualTo(describe(plain));
+  }
+
+  @Test
+  void aReturnToTheFileReachesEveryBalancerAndLeavesNoRecord() throws IOException {
+    Balancer one = start(FARM);
+    Balancer two = start(FARM);
+    two.haproxy.command("disable server shop/web1");
+    one.run("enable server shop/web1");
+    assertThat(stateOf(two, "web1")).isEqualTo("ready");
+    eventually(() -> assertThat(count(Kind.HAPROXY_SERVER)).isZero());
+  }
+
+  @Test
+  void numbersMeanTheOriginsServers() throws IOException {
+    Balancer one = start(FARM);
+    Balancer two =
+        start(
+            "backend other\n"
+                + "backend shop\n"
+                + " server web2 127.0.0.12:80\n"
+                + " server web1 127.0.0.11:80\n");
+    String backend =
+        one.haproxy.command("show servers state shop").lines().toList().get(2).split(" ", 2)[0];
+    one.run("disable server #" + backend + "/#1");
+    assertThat(List.of(stateOf(two, "web1"), stateOf(two, "web2")))
+        .containsExactly("maint", "ready");
+  }
+
+  @Test
+  void overridesHoldWithoutADaemon() throws IOException {
+    String farm =
+        FARM + "  server web3 127.0.0.13:80 check inter 1h disabled\n  server web4 127.0.0.14:80\n";
+    Balancer one = start(farm);
+    one.send(
+        "set server shop/web1 state drain; set weight shop/web2 9; set maxconn server shop/web2 4;"
+            + " set server shop/web3 addr 127.0.0.99 port 81; enable server shop/web3; disable"
+            + " health shop/web3");
+    List<String> expected = describe(one.haproxy);
+    one.stopDaemon();
+    one.haproxy.close();
+    one.haproxy.start();
+    eventually(() -> assertThat(describe(one.haproxy)).isEqualTo(expected));
+
+    // The returning daemon learns what the script has done, and undoes it.
+    resetAll();
+    one.startDaemon();
+    assertThat(describe(one.haproxy)).isEqualTo(describe(startPlain(farm)));
+  }
+
+  @Test
+  void withoutADaemonDeletedServersServeOnlyIfTheirSuccessorsAreMissing() throws IOException {
+    Balancer one = start(FARM);
+    one.send(
+        "add server shop/web3 127.0.0.13:80; enable server shop/web3; disable server shop/web1; del"
+            + " server shop/web1");
+    one.stopDaemon();
+    one.haproxy.reload();
+    assertThat(stateOf(one, "web1")).isEqualTo(luaPinsServers(one.haproxy) ? "ready" : "maint");
+    one.startDaemon();
+    assertThat(servers(one.haproxy)).containsOnlyKeys("web2", "web3");
+    one.run("disable server shop/web2");
+    one.stopDaemon();
+    one.haproxy.reload();
+    assertThat(stateOf(one, "web1")).isEqualTo("ready");
+  }
+
+  private static boolean luaPinsServers(HaproxyProcess haproxy) throws IOException {
+    return Pattern.compile("\nVersion: 2\\.[67]").matcher(haproxy.command("show info")).find();
+  }
+
+  @Test
+  void statusSaysIfHaproxyLacksTheStartScript() throws IOException {
+    loadsStartScript = false;
+    Balancer one = start(FARM);
+    one.run("disable server shop/web1");
+    eventually(
+        () ->
+            assertThat(one.warnings()).contains("haproxy-overrides-volatile", "shop/web1 (maint)"));
+    one.reload();
+    assertThat(stateOf(one, "web1")).isEqualTo("maint");
+  }
+
+  @Test
+  void aLocalCommandStaysLocalAndLastsUntilTheNextReload() throws IOException {
+    Balancer one = start(FARM);
+    Balancer two = start(FARM);
+    one.run("disable server shop/web1");
+    two.haproxy.reload();
+    if (luaPinsServers(two.haproxy)) {
+      two.awaitHold();
+    }
+    two.haproxy.command("enable server shop/web1; disable server shop/web2");
+    two.awaitHold();
+    eventually(
+        () ->
+            assertThat(two.warnings()).contains("ssyncdctl overrides reset shop/web1 --key state"));
+    two.stopDaemon();
+    two.startDaemon();
+    one.run("set weight shop/web1 3");
+    assertThat(List.of(stateOf(two, "web1"), stateOf(one, "web2"))).containsOnly("ready");
+    assertThat(one.warnings()).doesNotContain("contradict");
+    two.reload();
+    assertThat(servers(two.haproxy)).isEqualTo(servers(one.haproxy));
+    eventually(() -> assertThat(two.warnings()).doesNotContain("contradict"));
+  }
+
+  @Test
+  void filesEndAnOverrideOnEachBalancerThatLoadsThem() throws IOException {
+    Balancer one = start(FARM);
+    Balancer two = start(FARM);
+    one.run("disable server shop/web1; set weight shop/web2 7");
+    String next = FARM.replace(".11:", ".21:").replace(".12:80", ".12:80 weight 7");
+    two.configure(next).reload();
+    assertThat(List.of(stateOf(one, "web1"), stateOf(two, "web1")))
+        .containsExactly("maint", "ready");
+    two.configure(FARM).reload();
+    assertThat(servers(two.haproxy)).as("after a rollback").isEqualTo(servers(startPlain(FARM)));
+    assertThat(count(Kind.HAPROXY_SERVER)).isEqualTo(2);
+    one.configure(next).reload();
+    eventually(() -> assertThat(count(Kind.HAPROXY_SERVER)).isZero());
+  }
+
+  @Test
+  void aServerThatArrivesWithARolloutGetsItsOverride() throws IOException {
+    String next = FARM + "  server web3 127.0.0.13:80\n";
+    Balancer one = start(next);
+    Balancer two = start(FARM);
+    assertThat(one.send("disable server shop/web3")).contains("lb2", "no such server");
+    two.configure(next).reload();
+    assertThat(stateOf(two, "web3")).isEqualTo("maint");
+  }
+
+  @Test
+  void theOverridesOfARemovedBackendDoNotReturnWithIt() throws IOException {
+    Balancer one = start(FARM);
+    one.send("disable server shop/web1; add server shop/web3 127.0.0.13:80");
+    one.configure("backend shop2\nfrontend shop\n bind $DIR/x.sock\n");
+    Files.writeString(
+        one.haproxy.configFile(),
+        Files.readString(one.haproxy.configFile()).replace("default_backend shop", ""));
+    one.reload();
+    eventually(() -> assertThat(count(Kind.HAPROXY_SERVER)).isZero());
+    one.configure(FARM).reload();
+    assertThat(servers(one.haproxy)).isEqualTo(servers(startPlain(FARM)));
+  }
+
+  @Test
+  void aCommandReachesOtherAddressesButANewHostInheritsOnlyWithPerHostAddresses()
+      throws IOException {
+    Balancer one = start(FARM);
+    Balancer two = start(FARM.replace("127.0.0.", "127.0.2."));
+    one.run("disable server shop/web1");
+    two.reload();
+    assertThat(stateOf(two, "web1")).isEqualTo("maint");
+    assertThat(stateOf(start(FARM.replace("127.0.0.", "127.0.3.")), "web1")).isEqualTo("ready");
+    perHostAddresses = List.of("shop");
+    assertThat(stateOf(start(FARM.replace("127.0.0.", "127.0.4.")), "web1")).isEqualTo("maint");
+  }
+
+  @Test
+  void aDeletionIsRetriedWhileTheServerHasConnections() throws IOException {
+    try (ServerSocket machine = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String farm =
+          "backend shop\n balance roundrobin\n server web1 127.0.0.1:" + machine.getLocalPort();
+      Balancer one = start(farm);
+      Balancer two = start(farm);
+      try (SocketChannel client =
+          SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve("lb2/clients.sock")))) {
+        client.write(StandardCharsets.US_ASCII.encode("GET / HTTP/1.0\r\n\r\n"));
+        try (Socket request = machine.accept()) {
+          assertThat(request.isConnected()).isTrue();
+          assertThat(one.send("disable server shop/web1; del server shop/web1"))
+              .contains("Server deleted", "lb2", "connections");
+        }
+      }
+      eventually(() -> assertThat(servers(two.haproxy)).isEmpty());
+    }
+  }
+
+  @Test
+  void aSlotsOverrideFollowsItsAddress() throws IOException {
+    NameServer dns = new NameServer("127.0.0.1");
+    resources.push(dns);
+    publish(dns, 1, 2);
+    Balancer one = start(DNS_FARM.formatted(dns.port()));
+    eventually(() -> assertThat(servers(one.haproxy).values()).contains("127.0.9.2:80 ready 1"));
+    publish(dns, 2);
+    Balancer two = start(DNS_FARM.formatted(dns.port()));
+    eventually(() -> assertThat(servers(two.haproxy).values()).contains("127.0.9.2:80 ready 1"));
+    assertThat(
+            two.send(
+                "disable server shop/web3; disable server shop/web2; disable server shop/web1"))
+        .contains("has no address");
+    assertThat(servers(one.haproxy).values()).contains("127.0.9.2:80 maint 1");
+
+    publish(dns, 3, 4, 5);
+    eventually(
+        () ->
+            assertThat(servers(one.haproxy).values())
+                .containsOnly(
+                    "127.0.9.3:80 ready 1", "127.0.9.4:80 ready 1", "127.0.9.5:80 ready 1"));
+    publish(dns, 3, 4, 2);
+    eventually(
+        () ->
+            assertThat(servers(one.haproxy).values())
+                .containsOnly(
+                    "127.0.9.3:80 ready 1", "127.0.9.4:80 ready 1", "127.0.9.2:80 maint 1"));
+  }
+
+  private static void publish(NameServer dns, int... machines) throws IOException {
+    List<InetAddress> addresses = new ArrayList<>();
+    for (int machine : machines) {
+      addresses.add(InetAddress.getByName("127.0.9." + machine));
+    }
+    dns.setAddresses(addresses);
   }
 }

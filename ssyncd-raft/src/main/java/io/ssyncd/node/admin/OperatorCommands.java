@@ -44,8 +44,6 @@ public interface OperatorCommands {
    */
   CompletableFuture<RecordImport> beginImportIfLeader(String name);
 
-  void commitLocalOverrides() throws InterruptedException;
-
   SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException;
 }

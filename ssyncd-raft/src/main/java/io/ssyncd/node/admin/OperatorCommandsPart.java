@@ -8,7 +8,6 @@ import io.ssyncd.node.base.MemberRequest;
 import io.ssyncd.node.cluster.Cluster;
 import io.ssyncd.node.diff.internal.TableDiffs;
 import io.ssyncd.node.feed.LeaderIngest;
-import io.ssyncd.node.feed.LocalFeed;
 import io.ssyncd.node.feed.LocalFeedRegistry;
 import io.ssyncd.node.history.Histories;
 import io.ssyncd.node.ingest.QueuedRecordImport;
@@ -16,7 +15,6 @@ import io.ssyncd.node.internal.RecordImport;
 import io.ssyncd.node.internal.UnknownFarmException;
 import io.ssyncd.node.members.WarningRegistry;
 import io.ssyncd.node.members.WarningRegistry.Section;
-import io.ssyncd.node.peer.ClusterAwareEndpoint;
 import io.ssyncd.node.replication.Replication;
 import io.ssyncd.session.Feed;
 import io.ssyncd.session.Kind;
@@ -24,7 +22,6 @@ import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.state.SessionTable;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -159,26 +156,8 @@ public final class OperatorCommandsPart implements OperatorCommands {
   }
 
   @Override
-  public void commitLocalOverrides() throws InterruptedException {
-    for (LocalFeed local : feeds.allFeeds()) {
-      ClusterAwareEndpoint endpoint = local.clusterAwareEndpoint();
-      if (endpoint != null && local.feed().kind().isOverride()) {
-        try {
-          boolean unused = endpoint.queuePendingChanges();
-        } catch (IOException e) {
-          log.info(
-              "Cannot poll {}, so a command may miss its latest changes: {}",
-              local.feed(),
-              e.toString());
-        }
-      }
-    }
-  }
-
-  @Override
   public SortedMap<Scope, Integer> resetOverrides(Predicate<SessionRecord> filter, boolean dryRun)
       throws LogUnavailableException, InterruptedException {
-    commitLocalOverrides();
     cluster.proposer().awaitReadBarrier();
     context.time().awaitKnown(context.runtime());
     SortedMap<Scope, Integer> counts = new TreeMap<>();

@@ -15,6 +15,7 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -36,13 +37,21 @@ public final class EndpointRequestRouter implements ReplicatedLog.Questions {
   private final ReplicatedLog raft;
   private final LocalFeedRegistry feeds;
   private final MemberRuntime runtime;
+  private final boolean encrypted;
   private volatile @Nullable Reachable reachable;
+  private volatile PeerEndpoints.@Nullable Deletions deletions;
 
   public EndpointRequestRouter(MemberContext context, LocalFeedRegistry feeds) {
     this.self = context.name();
     this.raft = context.raft();
     this.feeds = feeds;
     this.runtime = context.runtime();
+    this.encrypted = context.config().log().tls().isPresent();
+  }
+
+  /** Call before the first endpoint opens. */
+  public void setDeletions(PeerEndpoints.Deletions newDeletions) {
+    deletions = newDeletions;
   }
 
   /** Gives a newly opened endpoint access to the other members, if it needs that. */
@@ -119,6 +128,21 @@ public final class EndpointRequestRouter implements ReplicatedLog.Questions {
     @Override
     public boolean isLeader() {
       return raft.status().role() == Role.LEADER;
+    }
+
+    @Override
+    public boolean hasQuorum() {
+      return raft.status().quorum();
+    }
+
+    @Override
+    public boolean isEncrypted() {
+      return encrypted;
+    }
+
+    @Override
+    public Deletions deletions() {
+      return Objects.requireNonNull(deletions);
     }
 
     @Override

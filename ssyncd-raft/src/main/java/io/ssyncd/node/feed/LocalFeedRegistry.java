@@ -431,6 +431,16 @@ public final class LocalFeedRegistry implements HostRecords {
     return CompletableFuture.allOf(closing.values().toArray(CompletableFuture[]::new));
   }
 
+  /**
+   * Returns the feeds that the status shows. Every HAProxy has the feeds of overrides, so those
+   * count only while they have records. Thread-safe.
+   */
+  public List<LocalFeed> feedsInUse() {
+    return Lists.filter(
+        allFeeds(),
+        local -> !local.feed().kind().isOverride() || table.count(local.feed().kind()) > 0);
+  }
+
   /** Returns the warnings of all feeds, each with a subject. Thread-safe. */
   public List<Warning> warnings() {
     List<Warning> all = new ArrayList<>();

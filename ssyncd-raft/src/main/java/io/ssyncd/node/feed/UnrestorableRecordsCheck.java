@@ -122,7 +122,7 @@ public final class UnrestorableRecordsCheck {
       return "whose replication is stopped";
     }
     return feed.kind().isOverride()
-        ? "which this member's settings do not select (ssyncdctl overrides reset removes them)"
+        ? "which needs haproxy.enabled on this member (ssyncdctl overrides reset removes them)"
         : "which is not configured on this host";
   }
 

@@ -408,7 +408,7 @@ public final class HealthPart implements Health {
     TableView localTimeTable = context.time().forEndpoints(context.table());
     Map<Scope, Integer> counts = localTimeTable.counts();
     List<Feed> configured = feeds.configuredFeeds();
-    for (LocalFeed local : feeds.allFeeds()) {
+    for (LocalFeed local : feeds.feedsInUse()) {
       Feed feed = local.feed();
       FeedReadiness.RoleAndSettings setup =
           new FeedReadiness.RoleAndSettings(

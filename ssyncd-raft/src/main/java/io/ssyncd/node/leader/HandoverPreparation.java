@@ -57,13 +57,10 @@ final class HandoverPreparation {
     return withTimeout(raft.ask(leader, new byte[] {MemberRequest.PREPARE_HANDOVER.tag()}));
   }
 
-  /** Prepares this member. A follower only commits its overrides. The future never fails. */
+  /** Prepares this member. The future never fails. */
   public CompletableFuture<Void> prepareThisMember() {
     boolean leads = self.equals(raft.status().leader());
-    List<ClusterAwareEndpoint> endpoints =
-        endpoints().stream()
-            .filter(each -> leads || each.sink().feed().kind().isOverride())
-            .toList();
+    List<ClusterAwareEndpoint> endpoints = leads ? endpoints() : List.of();
     if (endpoints.isEmpty()) {
       return CompletableFuture.completedFuture(null);
     }

@@ -4,6 +4,7 @@ import io.ssyncd.log.LogRefusedException;
 import io.ssyncd.log.ReplicatedLog;
 import io.ssyncd.node.EndpointFactory;
 import io.ssyncd.node.NodeConfig;
+import io.ssyncd.node.admin.EndpointDeletions;
 import io.ssyncd.node.admin.OperatorCommands;
 import io.ssyncd.node.admin.OperatorCommandsPart;
 import io.ssyncd.node.base.MemberContext;
@@ -80,6 +81,7 @@ public final class NodeComponents {
             replication,
             () -> loop.execute(events::onRecordsRestoredWithoutQuorum),
             events::onDeletionProgress);
+    replication.setDeletions(new EndpointDeletions(context.runtime(), commands));
     leadership = new LeadershipPart(context, warnings, cluster, replication, health, onChange);
     reporting =
         new ReportingPart(

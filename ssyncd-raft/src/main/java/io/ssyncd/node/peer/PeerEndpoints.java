@@ -1,6 +1,10 @@
 package io.ssyncd.node.peer;
 
+import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.log.ReplicatedLog;
+import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionKey;
+import java.util.Collection;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -28,6 +32,31 @@ public interface PeerEndpoints {
 
   /** Returns whether this member believes that it is the Raft leader. */
   boolean isLeader();
+
+  /** Returns whether a commit is likely to succeed. */
+  default boolean hasQuorum() {
+    return leader() != null;
+  }
+
+  /** Returns whether requests travel over TLS, which also proves the name of their sender. */
+  default boolean isEncrypted() {
+    return false;
+  }
+
+  /** Deletes records as an operator's command does. Both methods block. */
+  interface Deletions {
+    /** Deletes all records of a table. */
+    void clear(Scope scope) throws LogUnavailableException, InterruptedException;
+
+    void delete(Collection<SessionKey> keys) throws LogUnavailableException, InterruptedException;
+  }
+
+  /**
+   * @throws LogUnavailableException if this member cannot delete records
+   */
+  default Deletions deletions() throws LogUnavailableException {
+    throw new LogUnavailableException("This member cannot delete records.");
+  }
 
   /** Returns the leader's name, or null during an election. */
   @Nullable String leader();

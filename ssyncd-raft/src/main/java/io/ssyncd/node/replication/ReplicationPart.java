@@ -28,6 +28,7 @@ import io.ssyncd.node.members.WarningRegistry.Section;
 import io.ssyncd.node.merge.ProposalRouter;
 import io.ssyncd.node.merge.RecordMergeCoordinator;
 import io.ssyncd.node.peer.ClusterAwareEndpoint;
+import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.TableCapacity;
 import io.ssyncd.node.runtime.MemberRuntime;
 import io.ssyncd.node.vip.VipWatch;
@@ -219,6 +220,11 @@ public final class ReplicationPart implements Replication, LocalFeedRegistry.Fee
       cluster.replica().catchUp(onCaughtUp);
       context.loop().scheduleRepeating(FEED_REOPEN_INTERVAL, feeds::retryFailedOpens);
     }
+  }
+
+  /** Lets the endpoints delete records. Call before the start. */
+  public void setDeletions(PeerEndpoints.Deletions deletions) {
+    endpointRequests.setDeletions(deletions);
   }
 
   private void releaseUnusedSyncedReplicas() {

@@ -139,7 +139,7 @@ record NodeStatusAssembler(
   private List<NodeStatus.FeedStatus> buildFeedStatuses() {
     List<NodeStatus.FeedStatus> all = new ArrayList<>();
     SortedSet<Feed> stopped = new TreeSet<>(replication.feeds().configuredFeeds());
-    for (LocalFeed local : replication.feeds().allFeeds()) {
+    for (LocalFeed local : replication.feeds().feedsInUse()) {
       all.add(local.status());
       stopped.remove(local.feed());
     }
@@ -156,7 +156,7 @@ record NodeStatusAssembler(
 
   private List<NodeStatus.QueueStatus> buildQueueStatuses() {
     List<NodeStatus.QueueStatus> all = new ArrayList<>();
-    for (LocalFeed local : replication.feeds().allFeeds()) {
+    for (LocalFeed local : replication.feeds().feedsInUse()) {
       IngestQueueCounters counters = local.counters();
       all.add(
           new NodeStatus.QueueStatus(
@@ -192,7 +192,7 @@ record NodeStatusAssembler(
    * listed. Other kinds are listed if they are enabled on this host or have records.
    */
   private List<Kind> recordKindsToListInStatus() {
-    List<Kind> live = Lists.map(replication.feeds().allFeeds(), local -> local.feed().kind());
+    List<Kind> live = Lists.map(replication.feeds().feedsInUse(), local -> local.feed().kind());
     return Lists.filter(
         List.of(Kind.values()),
         kind -> kind.hasOwnEncoding() || live.contains(kind) || context.table().count(kind) > 0);

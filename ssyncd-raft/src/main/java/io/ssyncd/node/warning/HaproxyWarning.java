@@ -264,62 +264,52 @@ public enum HaproxyWarning implements WarningType {
       "List them with ssyncdctl overrides list.",
       "An operator has put these servers into maintenance or drained them. The state applies on all"
           + " balancers, and survives reloads and restarts.",
-      "When the work is done, set the servers to `ready` on any balancer, or run `ssyncdctl"
-          + " overrides reset BACKEND/SERVER`."),
-  HAPROXY_SERVERS_EXCLUDED(
-      Severity.NOTICE,
-      WarningPrivacy.PUBLIC,
-      "The states of some servers are not replicated",
-      "Change such a server on every balancer, or through its agent.",
-      "ssyncd leaves a server with an agent check alone, because an agent looks like an operator."
-          + " It also leaves a `disabled` server alone once `set server addr` has changed it,"
-          + " because addresses are not replicated. A wildcard in `haproxy.server-states` leaves"
-          + " out servers at sockets or loopback addresses, and the backends in"
-          + " `haproxy.per-host-addresses`.",
-      "Send commands for these servers to every balancer, or let the agent report `maint` or"
-          + " `drain`."),
+      "When the work is done, set the servers to `ready` through the cluster socket, or run"
+          + " `ssyncdctl overrides reset BACKEND/SERVER`."),
   HAPROXY_OVERRIDES_SUPERSEDED(
       Severity.NOTICE,
       WarningPrivacy.PUBLIC,
-      "This balancer's files supersede run-time changes",
-      "Finish the deployment on the other balancers.",
-      "This HAProxy was loaded with other values than those to which some run-time changes were"
-          + " made, so its files take precedence. The changes still apply on balancers with the old"
-          + " files.",
-      "Deploy the same files everywhere and reload HAProxy, which deletes those changes. To keep a"
-          + " change, repeat its command on this balancer. A server's change also does not apply"
-          + " where that server was replaced or has another address. If the addresses differ on"
-          + " purpose, name the backend in both `haproxy.server-states` and"
-          + " `haproxy.per-host-addresses`."),
+      "This balancer lacks an overridden server or file",
+      "Deploy the same files on all balancers.",
+      "This HAProxy has not loaded the server or the file of an override. The override still"
+          + " applies on the other balancers.",
+      "Deploy the same files everywhere, and reload HAProxy. An override that no balancer needs is"
+          + " deleted."),
   HAPROXY_OVERRIDES_UNAPPLIED(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
       "Run-time changes are missing on this balancer",
-      "Give all balancers the same HAProxy files and ssyncd settings.",
-      "HAProxy refused a replicated server state or map entry, has not loaded the map, or cannot be"
-          + " reached through its admin socket; or this member's settings do not select the backend"
-          + " or file. The member is not ready.",
+      "Correct the cause, or run ssyncdctl overrides reset.",
+      "HAProxy refused a committed change, or cannot be reached through its admin socket. ssyncd"
+          + " retries every two seconds. The member is not ready unless the change is a deletion.",
       "Correct the cause that the message names, or remove the change with `ssyncdctl overrides"
           + " reset`."),
-  HAPROXY_SELECTION_UNMATCHED(
+  HAPROXY_OVERRIDES_CONTRADICTED(
       Severity.DEGRADED,
       WarningPrivacy.PUBLIC,
-      "A selected backend or file does not exist",
-      "Correct haproxy.server-states or haproxy.maps, and run ssyncdctl reload.",
-      "A name in `haproxy.server-states` or `haproxy.maps` matches nothing that HAProxy has loaded,"
-          + " so the run-time changes that it was meant for are not replicated.",
-      "Write each backend as in `haproxy.cfg`, and each file as `show map` or `show acl` prints"
-          + " it."),
-  HAPROXY_OVERRIDES_UNREPLICATED(
-      Severity.DEGRADED,
+      "A local command contradicts an override",
+      "Repeat the command on the cluster socket, or end the override.",
+      "A command to HAProxy's own socket, Lua or a rule has changed an overridden server, key or"
+          + " certificate on this balancer. That change stays until the next reload.",
+      "If the change should apply everywhere, send it to the cluster socket. Otherwise run the"
+          + " `ssyncdctl overrides reset` of the message, or reload HAProxy."),
+  HAPROXY_OVERRIDES_VOLATILE(
+      Severity.NOTICE,
       WarningPrivacy.PUBLIC,
-      "Run-time changes of this balancer are not replicated",
-      "Restore the quorum, or see the limits in the guide to run-time changes.",
-      "A change is in force on this balancer only. It waits for a quorum, or cannot be written"
-          + " safely. The warning also appears if a map exceeds the limits, is unreadable, or was"
-          + " edited before ssyncd could read it, or the state file cannot be saved.",
-      "Correct the cause that the message names. See"
-          + " [Run-time changes](../guides/haproxy-runtime.md#limits)."),
+      "Overrides need the daemon after a reload",
+      "Load ssyncd-overrides.lua in haproxy.cfg.",
+      "HAProxy does not apply the overrides at its start, because it lacks the script for that, or"
+          + " because the script's files are unreadable or cannot be saved.",
+      "Follow [Set up](../guides/haproxy-runtime.md#set-up), or correct the cause that the message"
+          + " names."),
+  HAPROXY_CLUSTER_SOCKET(
+      Severity.DEGRADED,
+      WarningPrivacy.PRIVATE,
+      "The cluster socket is missing",
+      "Correct haproxy.cluster-socket.",
+      "ssyncd cannot create `haproxy.cluster-socket`. It never replaces another file, a socket that"
+          + " is in use, or HAProxy's own socket. Overrides from other balancers still apply.",
+      "Correct the cause that the message names, or choose another path."),
   HAPROXY_PEER_OPEN(
       Severity.NOTICE,
       WarningPrivacy.PRIVATE,

@@ -140,6 +140,7 @@ final class DependencyRules {
           "io.ssyncd.haproxy.active",
           "io.ssyncd.haproxy.link",
           "io.ssyncd.haproxy.override",
+          "io.ssyncd.haproxy.socket",
           "io.ssyncd.haproxy.monitor",
           "io.ssyncd.haproxy");
 

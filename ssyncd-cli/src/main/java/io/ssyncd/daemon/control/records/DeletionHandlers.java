@@ -61,9 +61,6 @@ public final class DeletionHandlers {
     ConfiguredRecordKinds kinds = new ConfiguredRecordKinds(node.kinds());
     Kind kind = kinds.parseKind(request);
     Scope scope = kinds.parseOptionalFarmOrTable(request);
-    if (kind.isOverride()) {
-      node.commitLocalOverrides();
-    }
     boolean absentFromCluster =
         !kind.isProxy() && scope != null && !node.table().counts().containsKey(scope);
     SortedMap<Scope, Integer> cleared =

@@ -19,6 +19,7 @@ import io.ssyncd.haproxy.override.OverrideEndpoint;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -37,6 +38,8 @@ import java.util.function.Predicate;
  * overrides by the request fields {@code targets} and {@code key}. The key is never logged.
  */
 public final class OverrideHandlers {
+  private static final Set<String> UNLISTED = Set.of("reverted", "part");
+
   private final SyncNode node;
 
   public OverrideHandlers(SyncNode node) {
@@ -54,7 +57,6 @@ public final class OverrideHandlers {
       throws IOException, InterruptedException, LogUnavailableException, NotPermittedException {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     Predicate<SessionRecord> filter = selectRecords(request, redactor);
-    node.commitLocalOverrides();
     Optional<String> notice = LocalReplicaRead.begin(node);
     boolean found = false;
     for (Scope scope : node.table().counts().keySet()) {
@@ -82,7 +84,6 @@ public final class OverrideHandlers {
     SecretRedactor redactor = SecretRedactor.forRequest(node, request, reply);
     if (request.path("targets").size() > 1) {
       // In "reset FILE KEY", the key would be taken for a target, and the whole file be reset.
-      node.commitLocalOverrides();
       for (int i = 0; i < request.path("targets").size(); i++) {
         if (!hasOverrides(request.path("targets").path(i).asText(), redactor)) {
           reply.sendError(
@@ -112,13 +113,14 @@ public final class OverrideHandlers {
 
   /**
    * A reverted override differs from no balancer's files, and only waits for their confirmation.
+   * The parts of a map's version go with the override that names them.
    */
   private static Predicate<SessionRecord> selectRecords(
       ObjectNode request, SecretRedactor redactor) {
     Predicate<SessionKey> filter = parseFilter(request, redactor);
     return record ->
         filter.test(record.key())
-            && !redactor.valuesToJson(record).path("change").asText().equals("reverted");
+            && !UNLISTED.contains(redactor.valuesToJson(record).path("change").asText());
   }
 
   /** The key is tested last, so that only the selected maps can count as skipped secrets. */
@@ -138,10 +140,14 @@ public final class OverrideHandlers {
         key ->
             key.kind().hasSecretContents()
                 ? term.matchesKeyOrAlias(key)
-                : text.equals(redactor.keyToJson(key).path("setting").asText()));
+                : text.equals(
+                    redactor
+                        .keyToJson(key)
+                        .path(key.kind() == Kind.HAPROXY_SERVER ? "setting" : "key")
+                        .asText()));
   }
 
-  /** A target is a backend, a map's file or BACKEND/SERVER. */
+  /** A target is a backend, a file or BACKEND/SERVER. */
   private static boolean isInTarget(SessionKey key, String target, SecretRedactor redactor) {
     String backend = key.scopeName() + "/";
     return target.equals(key.scopeName())
@@ -211,7 +217,7 @@ public final class OverrideHandlers {
       reply.sendError(
           ExitCode.CONFIGURATION,
           "this member does not replicate server states. Run the command on a balancer with"
-              + " haproxy.server-states");
+              + " haproxy.enabled");
     } else {
       reply.sendError(ExitCode.TRY_AGAIN, "the replication of server states has not started yet");
     }

@@ -28,6 +28,19 @@ final class RemovedSettings {
         "materialise",
         "continuous",
         "a standby always writes entries to its HAProxy as they arrive");
+    for (String key : List.of("server-states", "maps")) {
+      ssyncd
+          .section("haproxy")
+          .readRemoved(key)
+          .filter(patterns -> !patterns.isEmpty())
+          .ifPresent(
+              patterns ->
+                  reject(
+                      ssyncd.section("haproxy"),
+                      key,
+                      "HAProxy's own socket now affects only its own host. Change the socket path"
+                          + " in your scripts to /run/ssyncd/haproxy.sock"));
+    }
   }
 
   static void checkRestoredKinds(ConfigSection promotion, List<Feed> feeds) {

@@ -36,7 +36,7 @@ public final class SettingCatalog {
           nft.maps nft.backends.MAPS nft.from-recent.MAP.tables
           haproxy.peer haproxy.name haproxy.tables haproxy.summed-tables haproxy.mode
           haproxy.admin-socket haproxy.per-host-addresses haproxy.ignore-health
-          haproxy.server-states haproxy.maps
+          haproxy.cluster-socket
           promotion.vip promotion.floating-ip promotion.track-file promotion.notify-fifo
           promotion.instances promotion.probe-addresses.NAME promotion.probes.NAME.host
           promotion.probes.NAME.status promotion.probes.NAME.vip

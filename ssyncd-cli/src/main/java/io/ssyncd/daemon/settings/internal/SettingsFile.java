@@ -169,6 +169,11 @@ public final class SettingsFile {
               endpoints.add(reader.read(section, common.maxRecords(), dataDir));
               section.reportUnknownKeysRecursively();
             });
+    endpoints.replaceAll(
+        factory ->
+            factory instanceof HaproxyEndpoints haproxy
+                ? haproxy.withClusterSocketBeside(control.socket())
+                : factory);
     for (EndpointFactory factory : List.copyOf(endpoints)) {
       if (factory instanceof HaproxyEndpoints haproxy) {
         if (haproxy.isActiveActive()) {
@@ -265,10 +270,7 @@ public final class SettingsFile {
       SortedMap<Kind, RecordKindSection> kinds) {
     boolean enabled = !Objects.requireNonNull(kinds.get(Kind.HAPROXY)).feeds().isEmpty();
     for (OverrideEndpoints overrides : haproxy.overrideFactories()) {
-      List<Feed> feeds =
-          enabled && overrides.isConfigured()
-              ? List.of(new Feed(overrides.kind(), Feed.ALL_TABLES))
-              : List.of();
+      List<Feed> feeds = enabled ? List.of(new Feed(overrides.kind(), Feed.ALL_TABLES)) : List.of();
       kinds.put(
           overrides.kind(),
           new RecordKindSection(

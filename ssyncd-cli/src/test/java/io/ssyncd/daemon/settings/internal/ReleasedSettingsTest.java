@@ -159,8 +159,7 @@ class ReleasedSettingsTest {
     }
     if (EarlierReleases.releasesWithStickTablesAndMaps().contains(release)) {
       feeds.add(STICK_TABLES);
-    }
-    if (EarlierReleases.releasesSince120().contains(release)) {
+      feeds.add(new Feed(Kind.HAPROXY_CERT, Feed.ALL_TABLES));
       feeds.add(new Feed(Kind.HAPROXY_SERVER, Feed.ALL_TABLES));
       feeds.add(new Feed(Kind.HAPROXY_MAP, Feed.ALL_TABLES));
     }

@@ -503,14 +503,15 @@ class SettingsFileTest {
     assertThat(defaults.pause(Kind.HTTP)).hasSeconds(1);
     assertThat(defaults.cpuPercent()).isEqualTo(10);
     assertThat(defaults.exemptFromCpuLimit())
-        .containsExactlyInAnyOrder(Kind.HAPROXY, Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP);
+        .containsExactlyInAnyOrder(
+            Kind.HAPROXY, Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP, Kind.HAPROXY_CERT);
 
     String explicit = "ssyncd { haproxy.materialise-interval = 1 s, follower.cpu-percent = 10 }";
     NodeConfig.Materialise limited =
         SettingsFile.read(file(MINIMAL_CONFIG + explicit)).node().materialise();
     assertThat(limited.pause(Kind.HAPROXY)).hasSeconds(1);
     assertThat(limited.exemptFromCpuLimit())
-        .containsExactlyInAnyOrder(Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP);
+        .containsExactlyInAnyOrder(Kind.HAPROXY_SERVER, Kind.HAPROXY_MAP, Kind.HAPROXY_CERT);
   }
 
   @Test

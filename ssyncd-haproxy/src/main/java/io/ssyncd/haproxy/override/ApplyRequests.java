@@ -1,0 +1,118 @@
+package io.ssyncd.haproxy.override;
+
+import io.ssyncd.log.io.FieldReader;
+import io.ssyncd.log.io.FieldWriter;
+import io.ssyncd.node.peer.PeerEndpoints;
+import io.ssyncd.node.runtime.MemberRuntime;
+import io.ssyncd.session.Bytes;
+import io.ssyncd.session.Kind;
+import io.ssyncd.session.OpaqueKey;
+import io.ssyncd.session.Scope;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.SortedMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
+
+/**
+ * Lets the origin of a command wait until the other balancers have applied it. Thread-safe.
+ *
+ * <pre>
+ * request:  2 | log index i64 | scope | keys
+ * response: why the balancer lacks the change, or an empty text
+ * </pre>
+ */
+final class ApplyRequests {
+  static final int REQUEST_TYPE = 2;
+  static final String BEHIND = "it has not caught up with the log";
+
+  /** The last records of a command stand for all of them, because they are applied together. */
+  private static final int MAX_KEYS = 64;
+
+  private static final int MAX_WAITING = 256;
+
+  /** After this time, the request's sender has repeated it or given up. */
+  private static final long MAX_WAIT_NANOS = Duration.ofSeconds(10).toNanos();
+
+  /** A request that waits for this member's next write. */
+  record Request(
+      long index,
+      Scope scope,
+      List<OpaqueKey> keys,
+      long arrivedNanos,
+      CompletableFuture<byte[]> response) {
+    void respond(String objection) {
+      response.complete(Broadcast.response(objection));
+    }
+  }
+
+  private final MemberRuntime runtime;
+  private final Kind kind;
+  private final List<Request> waiting = new ArrayList<>();
+
+  ApplyRequests(MemberRuntime runtime, Kind kind) {
+    this.runtime = runtime;
+    this.kind = kind;
+  }
+
+  /**
+   * @param from the request after its type
+   */
+  synchronized CompletableFuture<byte[]> add(FieldReader from) {
+    long index = from.readI64();
+    Scope scope = new Scope(kind, from.readUtf8());
+    List<OpaqueKey> keys =
+        from.readAll(
+            () ->
+                new OpaqueKey(
+                    scope, Bytes.of(from.readLatin1().getBytes(StandardCharsets.ISO_8859_1))));
+    Request request =
+        new Request(index, scope, keys, runtime.nanoTime(), new CompletableFuture<>());
+    if (waiting.size() < MAX_WAITING) {
+      waiting.add(request);
+    } else {
+      request.respond("too many commands wait for it");
+    }
+    return request.response();
+  }
+
+  synchronized boolean isEmpty() {
+    return waiting.isEmpty();
+  }
+
+  /** Removes and returns the requests that the next write can satisfy. */
+  synchronized List<Request> take(Predicate<Request> ready) {
+    List<Request> taken = new ArrayList<>();
+    long now = runtime.nanoTime();
+    for (Iterator<Request> each = waiting.iterator(); each.hasNext(); ) {
+      Request request = each.next();
+      if (ready.test(request)) {
+        taken.add(request);
+        each.remove();
+      } else if (now - request.arrivedNanos() > MAX_WAIT_NANOS) {
+        request.respond(BEHIND);
+        each.remove();
+      }
+    }
+    return taken;
+  }
+
+  /** Waits for the reachable balancers, and returns why each other balancer lacks the change. */
+  SortedMap<String, String> askOthers(
+      PeerEndpoints peers, long index, Change change, Duration timeout)
+      throws InterruptedException {
+    List<OverrideRecord> last =
+        change.records.subList(
+            Math.max(0, change.records.size() - MAX_KEYS), change.records.size());
+    FieldWriter fields = new FieldWriter().writeU8(REQUEST_TYPE).writeI64(index);
+    fields.writeUtf8(change.scope.name());
+    byte[] request =
+        fields
+            .writeAll(last, each -> fields.writeLatin1(each.recordKey().key().latin1()))
+            .toByteArray();
+    return Broadcast.ask(runtime, peers, request, timeout, /* repeatable= */ true);
+  }
+}

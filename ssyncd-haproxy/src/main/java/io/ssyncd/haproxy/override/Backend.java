@@ -1,0 +1,126 @@
+package io.ssyncd.haproxy.override;
+
+import io.ssyncd.session.Scope;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** One read of a backend, and what its servers were before their overrides. Not thread-safe. */
+final class Backend {
+  /** The target of a DNS slot, whose address is in the key of its override. */
+  static final String SLOT = "slot";
+
+  /** The guard of a server that no file has. */
+  private static final String NO_ADDRESS = "-";
+
+  final Scope scope;
+  final List<ServerRow> rows;
+
+  private final Pass pass;
+  private final boolean perHost;
+  private final Map<String, ServerRow> byName = new HashMap<>();
+  private final Map<String, String> identities;
+
+  /**
+   * @param perHost whether the addresses differ between the balancers on purpose
+   */
+  Backend(Pass pass, Scope scope, boolean perHost) throws IOException, InterruptedException {
+    this.pass = pass;
+    this.scope = scope;
+    this.perHost = perHost;
+    this.rows = ServerRow.read(pass.socket, OverrideKind.nameOf(scope));
+    this.identities = ServerRow.identify(rows);
+    rows.forEach(row -> byName.put(row.name(), row));
+  }
+
+  Backend readAgain() throws IOException, InterruptedException {
+    return new Backend(pass, scope, perHost);
+  }
+
+  @Nullable ServerRow row(String server) {
+    return byName.get(server);
+  }
+
+  String fullName(String server) {
+    return OverrideKind.nameOf(scope) + "/" + server;
+  }
+
+  /** See {@link ServerRow#identify}. */
+  @Nullable String identityOf(ServerRow row) {
+    return identities.get(row.name());
+  }
+
+  boolean usesDns() {
+    return rows.stream().anyMatch(row -> !row.dnsName().isEmpty());
+  }
+
+  @Nullable Applied entry(String server, String word) {
+    return pass.ledger.get(scope, ServerSetting.keyOf(server, word));
+  }
+
+  /** Returns whether the files have a server of this name, and which. */
+  Loaded loadDefinition(String server) {
+    Applied entry = entry(server, ServerSetting.DEFINITION);
+    if (entry != null && entry.hasChangedHaproxy()) {
+      return Loaded.of(entry.base(), server, entry.guard());
+    }
+    ServerRow row = row(server);
+    if (row == null) {
+      return Loaded.of(List.of(), server, NO_ADDRESS);
+    }
+    Applied moved = firstMove(row);
+    return Loaded.of(
+        List.of(moved != null ? moved.target() : targetOf(row)),
+        server,
+        moved != null ? moved.guard() : row.address());
+  }
+
+  /**
+   * @param slot whether the override belongs to the row's address instead of its name
+   */
+  Loaded load(ServerRow row, ServerSetting setting, boolean slot)
+      throws IOException, InterruptedException {
+    Applied definition = entry(row.name(), ServerSetting.DEFINITION);
+    boolean added = definition != null && definition.isInForce() && !definition.values().isEmpty();
+    Applied entry = entry(row.name(), setting.word);
+    String configured = setting.configured(row, added);
+    List<String> base =
+        configured != null
+            ? List.of(configured)
+            : entry != null && entry.hasChangedHaproxy()
+                ? entry.base()
+                : List.of(setting.read(pass.socket, row));
+    if (definition != null && added) {
+      String target = "+" + Long.toHexString(definition.changeId());
+      return new Loaded(base, base, target, row.name(), NO_ADDRESS, false);
+    }
+    Applied moved = firstMove(row);
+    return moved == null || slot
+        ? new Loaded(base, base, slot ? SLOT : targetOf(row), row.name(), row.address(), false)
+        : new Loaded(base, base, moved.target(), row.name(), moved.guard(), false);
+  }
+
+  private String targetOf(ServerRow row) {
+    return perHost ? Loaded.ANY_TARGET : row.target();
+  }
+
+  /** A server keeps its identity if the cluster socket changes its address. */
+  private @Nullable Applied firstMove(ServerRow row) {
+    return Stream.of(ServerSetting.ADDRESS, ServerSetting.HOST_NAME)
+        .flatMap(setting -> Stream.ofNullable(entry(row.name(), setting.word)))
+        .filter(Applied::hasChangedHaproxy)
+        .findFirst()
+        .orElse(null);
+  }
+
+  /** Call when a server is created or deleted, because its settings then start anew. */
+  void forgetSettings(String server) {
+    for (ServerSetting setting : ServerSetting.values()) {
+      Optional.ofNullable(entry(server, setting.word)).ifPresent(pass.ledger::remove);
+    }
+  }
+}
