@@ -7,6 +7,9 @@
 local DIRECTORY = os.getenv("SSYNCD_OVERRIDES") or "/var/lib/ssyncd/haproxy"
 local HEADER = "ssyncd-overrides 1\n"
 
+-- About 200,000 overrides, which delay a start by seconds.
+local MAX_FILE_BYTES = 32 << 20
+
 -- Before HAProxy 2.9, each change scans the whole map. This many steps delay a start by half a second.
 local MAX_SCANNED_ENTRIES = 50000000
 
@@ -52,12 +55,17 @@ local function read_overrides(kind)
     return scopes
   end
   found_file = true
-  for line in text:gmatch("([^\n]*)\n") do
+  if #text > MAX_FILE_BYTES then
+    core.Warning("ssyncd-overrides.lua leaves " .. kind .. " to the daemon, because its file is too large.")
+    return scopes
+  end
+  -- The daemon may be appending the last line. A pattern that needs a line feed would take hours on it.
+  for line, ending in text:gmatch("([^\n]+)(\n?)") do
     local fields = {}
     for field in (line .. "\t"):gmatch("([^\t]*)\t") do
       fields[#fields + 1] = field
     end
-    if fields[1] == "put" or fields[1] == "drop" then
+    if ending ~= "" and (fields[1] == "put" or fields[1] == "drop") then
       local scope, key = unescape(fields[2]), unescape(fields[3])
       scopes[scope] = scopes[scope] or {}
       scopes[scope][key] = fields[5] == "IN_FORCE" and {
@@ -153,19 +161,35 @@ local SETTINGS = {
   },
 }
 
+-- HAProxy crashes if Lua uses a server of a disabled backend. Before 2.8, the only sign of such a
+-- backend is that HAProxy has not numbered its servers.
+local function is_enabled(backend)
+  if backend.get_srv_act then
+    return backend:get_srv_act() + backend:get_srv_bck() > 0
+  end
+  for _, server in pairs(backend.servers) do
+    if server.puid == "0" then
+      return false
+    end
+  end
+  return true
+end
+
 local function restore_backend(name, overrides)
-  local servers = core.backends[name] and core.backends[name].servers or {}
+  local backend = core.backends[name]
+  local servers = backend and is_enabled(backend) and backend.servers or {}
   local due, holds, held, lacks_servers = {}, {}, {}, false
   local may_touch_all = not is_before(2, 8)
   for key, override in pairs(overrides) do
     local word = key:match("%S+$")
     local setting, server = SETTINGS[word], servers[override.subject]
+    local address, explicit_id = override.guard:match("^(%S*)(.*)")
     lacks_servers = lacks_servers or word == "server" and #override.values > 0
     if
       setting
       and server
-      and (may_touch_all or not overrides[override.subject .. " server"])
-      and address_of(server) == override.guard
+      and (may_touch_all or explicit_id == "" and not overrides[override.subject .. " server"])
+      and address_of(server) == address
       and (not setting.get or setting.get(server) == override.base[1])
     then
       local value = override.values[1]
@@ -191,12 +215,9 @@ end
 
 -- Maps and ACLs
 
--- Returns the entries in the form of the class MapContents, or nil if the file is unreadable.
+-- Returns the entries in the form of the class MapContents. A virtual or optional map has no file.
 local function read_map(name, is_acl)
-  local text = name:sub(1, 5) == "virt@" and "" or read_file(name)
-  if not text then
-    return nil
-  end
+  local text = name:sub(1, 5) ~= "virt@" and read_file(name) or ""
   local entries = {}
   for line in text:gmatch("[^\n]+") do
     local key, value = line:match(is_acl and "^[ \t]*([^ \t\r][^\r]*)" or "^[ \t]*([^ \t\r]+)[ \t]*([^\r]*)")
@@ -336,7 +357,8 @@ end)
 core.register_task(function()
   for override, parts in pairs(certificates) do
     if attempt(CertCache.set, parts) then
-      report("haproxy-cert", override, true)
+      -- The parts of a table have no order, so the daemon repeats those that depend on the main one.
+      report("haproxy-cert", override, not (parts.ocsp or parts.issuer or parts.sctl))
     end
   end
   certificates = nil
@@ -357,5 +379,9 @@ core.register_cli({ "show", "ssyncd", "restored" }, "show ssyncd restored <kind>
   while not finished do
     core.msleep(1)
   end
-  applet:send(found_file and HEADER .. table.concat(restored[kind] or {}) or "ssyncd-overrides missing\n")
+  applet:send(found_file and HEADER or "ssyncd-overrides missing\n")
+  local lines = restored[kind] or {}
+  for first = 1, #lines, 100 do
+    applet:send(table.concat(lines, "", first, math.min(first + 99, #lines)))
+  end
 end)

@@ -32,9 +32,28 @@ final class Backend {
     this.pass = pass;
     this.scope = scope;
     this.perHost = perHost;
-    this.rows = ServerRow.read(pass.socket, OverrideKind.nameOf(scope));
+    List<ServerRow> listed = ServerRow.read(pass.socket, OverrideKind.nameOf(scope));
+    this.rows = listed.isEmpty() || isEnabled(pass, listed.get(0)) ? listed : List.of();
     this.identities = ServerRow.identify(rows);
     rows.forEach(row -> byName.put(row.name(), row));
+  }
+
+  /** A disabled backend has servers, but neither statistics nor commands for them. */
+  private static boolean isEnabled(Pass pass, ServerRow row)
+      throws IOException, InterruptedException {
+    return pass.socket.call("show stat #" + row.backendId() + " 2 -1").lines().count() > 1;
+  }
+
+  /**
+   * The start script compares the address, and must know whether the files give the server's ID.
+   */
+  private static String guardOf(ServerRow row) {
+    return row.address() + (row.column(ServerRow.Column.FORCED_ID).equals("0") ? "" : " id");
+  }
+
+  /** Returns the address that an entry's server had before its overrides. */
+  static String addressOf(Applied entry) {
+    return entry.guard().split(" ", 2)[0];
   }
 
   Backend readAgain() throws IOException, InterruptedException {
@@ -76,7 +95,7 @@ final class Backend {
     return Loaded.of(
         List.of(moved != null ? moved.target() : targetOf(row)),
         server,
-        moved != null ? moved.guard() : row.address());
+        moved != null ? moved.guard() : guardOf(row));
   }
 
   /**
@@ -100,7 +119,7 @@ final class Backend {
     }
     Applied moved = firstMove(row);
     return moved == null || slot
-        ? new Loaded(base, base, slot ? SLOT : targetOf(row), row.name(), row.address(), false)
+        ? new Loaded(base, base, slot ? SLOT : targetOf(row), row.name(), guardOf(row), false)
         : new Loaded(base, base, moved.target(), row.name(), moved.guard(), false);
   }
 

@@ -75,7 +75,9 @@ public final class Broadcast {
       return bytes.length == 0
           ? "its daemon is starting, or does not replicate HAProxy"
           : new FieldReader("the response", bytes).readUtf8();
-    } catch (ExecutionException | TimeoutException | IllegalArgumentException e) {
+    } catch (IllegalArgumentException e) {
+      return "it runs an earlier release";
+    } catch (ExecutionException | TimeoutException e) {
       return null;
     }
   }

@@ -6,7 +6,10 @@ import io.ssyncd.haproxy.admin.RefusedCommandException;
 import io.ssyncd.log.collect.Lists;
 import io.ssyncd.session.Scope;
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
@@ -33,11 +36,14 @@ public final class CertificateChanges {
   private static final Pattern PRIVATE_KEY =
       Pattern.compile("(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?-----END [A-Z ]*PRIVATE KEY-----");
 
+  private static final Duration ABANDONED = Duration.ofSeconds(10);
+
   private final CertificateStore store;
 
   /** The certificate of the open transaction, if this object knows all its payloads. */
   private String stagedName = "";
 
+  private long stagedMs;
   private final SortedMap<String, String> staged = new TreeMap<>();
 
   CertificateChanges(CertificateStore store) {
@@ -65,6 +71,23 @@ public final class CertificateChanges {
     }
   }
 
+  /**
+   * Aborts a transaction that a client of the cluster socket has abandoned. Returns false if
+   * another one is open, which a write would join.
+   */
+  boolean clearTransaction(Pass pass) throws IOException, InterruptedException {
+    SslCommands ssl = new SslCommands(pass.socket);
+    String open = ssl.readTransaction();
+    if (open.isEmpty()) {
+      return true;
+    } else if (!open.equals(stagedName) || Math.abs(pass.nowMs - stagedMs) < ABANDONED.toMillis()) {
+      return false;
+    }
+    ssl.abort(open);
+    forgetTransaction();
+    return true;
+  }
+
   private void forgetTransaction() {
     stagedName = "";
     staged.clear();
@@ -84,6 +107,7 @@ public final class CertificateChanges {
         forgetTransaction();
         stagedName = name;
       }
+      stagedMs = pass.nowMs;
       String file = command.word(3);
       String extension = file.equals(name) ? "" : file.substring(file.lastIndexOf('.') + 1);
       staged.put(extension, Objects.requireNonNullElse(command.payload(), ""));
@@ -97,7 +121,8 @@ public final class CertificateChanges {
       throw new RefusedCommandException(
           "no \"set ssl cert\" on this socket has begun a transaction for this certificate");
     }
-    byte[] bundle = CertificateStore.encode(withEarlierParts(pass, change.scope));
+    SortedMap<String, String> parts = withEarlierParts(pass, change.scope);
+    byte[] bundle = CertificateStore.encode(parts);
     if (bundle.length > CertificateStore.MAX_BYTES) {
       throw new RefusedCommandException(
           "the certificate exceeds " + (CertificateStore.MAX_BYTES >> 10) + " KiB");
@@ -113,12 +138,16 @@ public final class CertificateChanges {
     if (change.runOn(pass.socket).endsWith(SslCommands.SUCCESS)) {
       forgetTransaction();
       Occurrence.Anchor anchor = new Occurrence.Anchor(hash, 0, 0);
+      // An equal fingerprint does not show an equal chain.
+      CertificateFile file = CertificateFile.read(change.scope, pass.process.started());
+      long rank = file != null && file.equalsPayloads(parts) ? Occurrence.IN_FILE : 0;
       add(
           pass,
           change,
           CertificateWriter.CERTIFICATE,
           Lists.map(
-              ssl.read(name), value -> new Occurrence(value, anchor, Occurrence.Anchor.NONE, 0, 0)),
+              ssl.read(name),
+              value -> new Occurrence(value, anchor, Occurrence.Anchor.NONE, 0, rank)),
           loaded);
     }
   }
@@ -177,9 +206,21 @@ public final class CertificateChanges {
     Sets.symmetricDifference(Set.copyOf(before), Set.copyOf(after))
         .forEach(line -> certificates.add(line.certificate()));
     for (String key : certificates) {
-      List<Occurrence> result =
-          Lists.map(CertificateWriter.textsOf(after, key), text -> Occurrence.ofSetting(text, ""));
       List<String> current = CertificateWriter.textsOf(before, key);
+      Map<String, String> sources = CertificateWriter.sourcesOf(pass.record(change.scope, key));
+      String payload = change.call.command().payload();
+      List<Occurrence> result = new ArrayList<>();
+      for (String text : CertificateWriter.textsOf(after, key)) {
+        String source =
+            payload == null || current.contains(text) ? sources.getOrDefault(text, text) : payload;
+        result.add(
+            new Occurrence(
+                text,
+                new Occurrence.Anchor(source, 0, 0),
+                Occurrence.Anchor.NONE,
+                0,
+                Occurrence.IN_FILE));
+      }
       add(pass, change, key, result, CertificateWriter.load(pass, change.scope, key, current, ""));
     }
   }

@@ -23,22 +23,26 @@ import org.slf4j.LoggerFactory;
 /**
  * The certificate that HAProxy has loaded from a file.
  *
- * @param body the Base64 text of the first certificate, by which the start script knows the file
+ * @param fingerprint that of the first certificate, as HAProxy shows it
+ * @param body its Base64 text, by which the start script knows the file
  * @param parts the payloads that restore it, by extension
+ * @param changed whether the file has changed since the start of the process
  */
-record CertificateFile(String body, SortedMap<String, String> parts) {
+record CertificateFile(
+    String fingerprint, String body, SortedMap<String, String> parts, boolean changed) {
   private static final Pattern CERTIFICATE =
       Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----");
   private static final Logger log = LoggerFactory.getLogger(CertificateFile.class);
 
-  /** Returns null if the file is unreadable, or has another certificate than this one. */
-  static @Nullable CertificateFile read(Scope scope, List<String> fingerprint) {
+  /** Returns null if the file is unreadable, or has no certificate. */
+  static @Nullable CertificateFile read(Scope scope, Instant started) {
     try {
-      String text = readText(scope.name());
+      LoadedFile file = LoadedFile.read(scope.name(), started, CertificateStore.MAX_BYTES);
+      String text = file.contents();
       Matcher first = CERTIFICATE.matcher(text);
       String body = first.find() ? first.group(1).replaceAll("\\s", "") : "";
       byte[] hash = MessageDigest.getInstance("SHA-1").digest(Base64.getDecoder().decode(body));
-      if (!fingerprint.contains(HexFormat.of().withUpperCase().formatHex(hash))) {
+      if (body.isEmpty()) {
         return null;
       }
       SortedMap<String, String> parts = new TreeMap<>(Map.of("", text));
@@ -47,11 +51,21 @@ record CertificateFile(String body, SortedMap<String, String> parts) {
           parts.putIfAbsent("key", readText(key + ".key"));
         }
       }
-      return new CertificateFile(body, parts);
+      return new CertificateFile(
+          HexFormat.of().withUpperCase().formatHex(hash), body, parts, file.changed());
     } catch (IOException | IllegalArgumentException | NoSuchAlgorithmException e) {
       log.debug("The file of a certificate is not usable: {}", e.toString());
       return null;
     }
+  }
+
+  /** Returns whether payloads have the same lines as the file. */
+  boolean equalsPayloads(SortedMap<String, String> payloads) {
+    return textOf(payloads).equals(textOf(parts));
+  }
+
+  private static String textOf(SortedMap<String, String> parts) {
+    return String.join("", parts.values()).replaceAll("\\s", "");
   }
 
   private static String readText(String name) throws IOException {

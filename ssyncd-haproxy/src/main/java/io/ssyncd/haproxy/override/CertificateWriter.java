@@ -7,9 +7,11 @@ import io.ssyncd.session.Scope;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.SortedMap;
@@ -62,13 +64,38 @@ final class CertificateWriter implements Subjects {
    */
   static Loaded load(Pass pass, Scope scope, String key, List<String> current, String bundle) {
     Applied entry = pass.ledger.get(scope, key);
-    List<String> base = entry != null && entry.hasChangedHaproxy() ? entry.base() : current;
-    CertificateFile file = bundle.isEmpty() ? null : CertificateFile.read(scope, base);
-    return Loaded.of(base, bundle, file == null ? "" : file.body());
+    CertificateFile file =
+        key.equals(CERTIFICATE) ? CertificateFile.read(scope, pass.process.started()) : null;
+    // HAProxy's own socket may have replaced the certificate that the process has loaded.
+    List<String> base =
+        entry != null && entry.hasChangedHaproxy()
+            ? entry.base()
+            : file == null || file.changed() || !isFromFile(current)
+                ? current
+                : List.of(file.fingerprint());
+    return Loaded.of(
+        base,
+        bundle,
+        file != null && !bundle.isEmpty() && base.contains(file.fingerprint()) ? file.body() : "");
+  }
+
+  private static boolean isFromFile(List<String> current) {
+    return !current.isEmpty() && !current.contains(SslCommands.EMPTY);
+  }
+
+  /** Returns the lines as they were sent, by their listed text, which omits some options. */
+  static Map<String, String> sourcesOf(@Nullable OverrideRecord record) {
+    Map<String, String> sources = new HashMap<>();
+    if (record != null) {
+      record.occurrences().forEach(each -> sources.put(each.value(), each.anchor().key()));
+    }
+    return sources;
   }
 
   static String bundleOf(OverrideRecord record) {
-    return record.occurrences().isEmpty() ? "" : record.occurrences().get(0).anchor().key();
+    return record.occurrences().isEmpty() || !record.key().equals(CERTIFICATE)
+        ? ""
+        : record.occurrences().get(0).anchor().key();
   }
 
   @Override
@@ -125,11 +152,14 @@ final class CertificateWriter implements Subjects {
         return "no reachable balancer has its private key";
       }
     } else {
-      CertificateFile file = CertificateFile.read(entry.scope(), entry.base());
-      if (file == null) {
+      CertificateFile file = CertificateFile.read(entry.scope(), pass.process.started());
+      if (file == null || !entry.base().contains(file.fingerprint())) {
         return current.equals(entry.base()) ? "" : ServerWriter.NEEDS_RELOAD;
       }
       parts = file.parts();
+    }
+    if (!changes.clearTransaction(pass)) {
+      return "another transaction for a certificate is open";
     }
     String failure = current.isEmpty() ? ssl.create(name) : "";
     return failure.isEmpty() ? ssl.replace(name, parts) : failure;
@@ -148,9 +178,11 @@ final class CertificateWriter implements Subjects {
         surplus.add(line);
       }
     }
+    Map<String, String> sources =
+        sourcesOf(entry.isInForce() ? pass.record(entry.scope(), entry.key()) : null);
     String failure = "";
     for (String text : missing) {
-      failure = failure.isEmpty() ? ssl.addLine(list, text) : failure;
+      failure = failure.isEmpty() ? ssl.addLine(list, sources.getOrDefault(text, text)) : failure;
     }
     for (SslCommands.Line line : surplus) {
       failure = failure.isEmpty() ? ssl.deleteLine(list, line) : failure;

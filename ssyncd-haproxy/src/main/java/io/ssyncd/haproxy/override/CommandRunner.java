@@ -4,6 +4,7 @@ import io.ssyncd.haproxy.admin.CliCall;
 import io.ssyncd.haproxy.admin.CliCommand;
 import io.ssyncd.haproxy.admin.CliResponse;
 import io.ssyncd.haproxy.admin.RefusedCommandException;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.node.NodeConfig;
 import io.ssyncd.node.peer.PeerEndpoints;
 import io.ssyncd.node.peer.ProposalChannel;
@@ -30,12 +31,12 @@ final class CommandRunner {
   /** Covers an election. It counts from the last request that the leader has decided. */
   private static final Duration COMMIT_TIMEOUT = Duration.ofSeconds(5);
 
-  /** socat stops reading 500 ms after the end of its input. */
-  private static final Duration SLOW_COMMIT = Duration.ofMillis(400);
-
   private static final Duration APPLY_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration APPLY_TIME_PER_RECORD = Duration.ofMillis(20);
   private static final Duration RETRY_DELAY = Duration.ofMillis(50);
+
+  /** Covers the parts of the largest map, and the lines of a payload. */
+  private static final int MAX_RECORDS_PER_COMMAND = 20_000;
 
   private static final Logger log = LoggerFactory.getLogger(CommandRunner.class);
 
@@ -59,12 +60,12 @@ final class CommandRunner {
   }
 
   /** See {@link OverrideEndpoint#execute}. */
-  CliResponse execute(CliCall call, Runnable onSlowCommit)
+  OverrideEndpoint.Outcome execute(CliCall call, Runnable onSlowCommit)
       throws IOException, InterruptedException, RefusedCommandException {
     requireCommitsArePossible(call.command());
     Change change = worker.run(call, CONNECT_TIMEOUT);
     if (change.records.isEmpty()) {
-      return CliResponse.of(change.response);
+      return () -> CliResponse.of(change.response);
     }
     boolean committed;
     try {
@@ -79,24 +80,30 @@ final class CommandRunner {
         change.scope.name(),
         committed ? "" : ", but its outcome is unknown");
     if (!committed) {
-      return new CliResponse(
-          change.response,
-          List.of(
-              "The outcome is unknown, because no leader has confirmed the commit. The change will"
-                  + " apply on all balancers or on none. Repeat the command."));
+      return () ->
+          new CliResponse(
+              change.response,
+              List.of(
+                  "The outcome is unknown, because no leader has confirmed the commit. This HAProxy"
+                      + " now follows the log again. Repeat the command."));
     }
+    long index = channel.state().appliedIndex();
+    return () -> new CliResponse(change.response, awaitOthers(change, index));
+  }
+
+  private List<String> awaitOthers(Change change, long index) throws InterruptedException {
     Duration timeout =
         APPLY_TIMEOUT.plus(APPLY_TIME_PER_RECORD.multipliedBy(change.records.size()));
     List<String> notes = new ArrayList<>();
     worker
         .requests
-        .askOthers(peers, channel.state().appliedIndex(), change, timeout)
+        .askOthers(peers, index, change, timeout)
         .forEach(
             (member, reason) ->
                 notes.add(
                     "The change is committed, but %s has not applied it yet: %s."
-                        .formatted(member, reason)));
-    return new CliResponse(change.response, notes);
+                        .formatted(member, reason.replaceFirst("\\.$", ""))));
+    return notes;
   }
 
   private void requireCommitsArePossible(CliCommand command) throws RefusedCommandException {
@@ -107,37 +114,53 @@ final class CommandRunner {
       throw new RefusedCommandException(
           "not all members have connected with release 2.0.0 or later yet");
     }
-    if (command.word(0).equals("add")
-        && channel.state().count(kind) >= NodeConfig.Limits.MAX_RECORDS) {
+    if ((command.word(0).equals("add") || command.word(0).equals("commit"))
+        && channel.state().count(kind) > NodeConfig.Limits.MAX_RECORDS - MAX_RECORDS_PER_COMMAND) {
       throw new RefusedCommandException(
-          "the cluster holds " + NodeConfig.Limits.MAX_RECORDS + " overrides of this kind");
+          "the overrides of this kind are close to their limit of "
+              + NodeConfig.Limits.MAX_RECORDS);
     }
   }
 
   /** Returns false if the outcome is unknown. */
   private boolean commit(Change change, Runnable onSlow) throws InterruptedException {
     List<Proposal> rest =
-        change.records.stream()
-            .map(record -> new Proposal(Proposal.Type.COMMAND, channel.member(), record))
-            .toList();
-    long slowNanos = runtime.nanoTime() + SLOW_COMMIT.toNanos();
+        Lists.map(change.records, record -> propose(Proposal.Type.COMMAND, record));
+    long slowNanos = runtime.nanoTime() + OverrideEndpoint.SLOW_COMMIT.toNanos();
     long deadline = runtime.nanoTime() + COMMIT_TIMEOUT.toNanos();
-    boolean slow = false;
+    boolean repeats = false;
     while (!rest.isEmpty() && deadline - runtime.nanoTime() > 0) {
       List<Proposal> request = ProposalSender.firstRequestOf(rest);
-      CompletableFuture<Boolean> decided = worker.sender.send(request);
-      if (!slow && !endsBefore(decided, slowNanos)) {
-        slow = true;
+      // The first attempt may have succeeded, so a repetition must yield to any later change.
+      CompletableFuture<Boolean> decided =
+          worker.sender.send(
+              repeats
+                  ? Lists.map(request, each -> propose(Proposal.Type.CHANGE, each.override()))
+                  : request);
+      if (!endsBefore(decided, slowNanos)) {
         onSlow.run();
       }
-      if (runtime.join(decided)) {
+      if (!runtime.join(decided)) {
+        repeats = true;
+        runtime.sleep(RETRY_DELAY);
+      } else if (repeats && !request.stream().allMatch(this::isInReplica)) {
+        return false;
+      } else {
+        repeats = false;
         rest = rest.subList(request.size(), rest.size());
         deadline = runtime.nanoTime() + COMMIT_TIMEOUT.toNanos();
-      } else {
-        runtime.sleep(RETRY_DELAY);
       }
     }
     return rest.isEmpty();
+  }
+
+  private Proposal propose(Proposal.Type type, OverrideRecord record) {
+    return new Proposal(type, channel.member(), record);
+  }
+
+  private boolean isInReplica(Proposal proposal) {
+    OverrideRecord held = OverrideRecord.of(channel.state().get(proposal.key()));
+    return held != null && held.changeId() == proposal.override().changeId();
   }
 
   private boolean endsBefore(CompletableFuture<Boolean> future, long deadline)

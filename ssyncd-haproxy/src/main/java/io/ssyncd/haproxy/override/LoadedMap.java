@@ -36,9 +36,6 @@ final class LoadedMap {
   /** What the process has loaded. */
   final MapContents file;
 
-  /** Whether {@link #file} comes from HAProxy, and so may include earlier changes. */
-  final boolean isGuessed;
-
   private final Set<String> keysWithBlanks = new HashSet<>();
   private @Nullable MapContents version;
   private long versionId;
@@ -59,7 +56,6 @@ final class LoadedMap {
             : commands.name().startsWith("virt@")
                 ? new MapContents("")
                 : readFile(commands, pass.process.started());
-    isGuessed = known == null;
     file = known != null ? known : guessFile(pass);
   }
 

@@ -45,6 +45,9 @@ import org.slf4j.LoggerFactory;
 
 /** The sink and the readiness check for one kind of overrides, and its commands. Thread-safe. */
 public final class OverrideEndpoint implements ProposingEndpoint, SessionSource, SessionSink {
+  /** socat stops reading 500 ms after the end of its input. */
+  public static final Duration SLOW_COMMIT = Duration.ofMillis(400);
+
   /** The longest wait for a write. The readiness check reports what takes longer. */
   private static final Duration MAX_WAIT = Duration.ofSeconds(3);
 
@@ -112,14 +115,19 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
     };
   }
 
+  /** The rest of a command, during which the next one may run. */
+  public interface Outcome {
+    /** Waits for the other balancers. */
+    CliResponse await() throws InterruptedException;
+  }
+
   /**
-   * Runs a command in the local HAProxy, commits its result, and waits for the other balancers. Run
-   * one command at a time.
+   * Runs a command in the local HAProxy, and commits its result. Run one command at a time.
    *
-   * @param onSlowCommit called once if HAProxy has the change, but the commit takes long
+   * @param onSlowCommit called at least once if the commit takes longer than {@link #SLOW_COMMIT}
    * @throws IOException if the local HAProxy has failed, so that nothing was committed
    */
-  public CliResponse execute(CliCall call, Runnable onSlowCommit)
+  public Outcome execute(CliCall call, Runnable onSlowCommit)
       throws IOException, InterruptedException, RefusedCommandException {
     OverrideWorker current = worker;
     if (current == null) {

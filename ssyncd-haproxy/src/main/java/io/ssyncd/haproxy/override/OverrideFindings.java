@@ -143,7 +143,9 @@ final class OverrideFindings {
     String arguments =
         switch (entry.scope().kind()) {
           case HAPROXY_SERVER ->
-              (entry.target().equals(Backend.SLOT) ? scope + "/" + entry.guard() : nameOf(entry))
+              (entry.target().equals(Backend.SLOT)
+                      ? scope + "/" + Backend.addressOf(entry)
+                      : nameOf(entry))
                   + " --key "
                   + ServerSetting.wordOf(entry.key());
           case HAPROXY_MAP ->

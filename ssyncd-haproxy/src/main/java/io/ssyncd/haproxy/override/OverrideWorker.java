@@ -248,6 +248,8 @@ final class OverrideWorker {
       if (!writer.isInUse() && !writer.ledger.hasFile()) {
         return channel.isCaughtUp() || (channel.loadLastKnownState() && !writer.isInUse());
       }
+      // A server can have failed because its certificate was not there yet.
+      writer.retryFailures();
       return writer.visit(
           pass -> writer.hasWritten(started == null ? pass.process.started() : started));
     } catch (IOException e) {

@@ -6,6 +6,7 @@ import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -221,6 +222,15 @@ final class Pass {
       List<Occurrence> occurrences,
       Loaded loaded,
       @Nullable OverrideRecord parent) {
+    // A balancer that is down must find that this change replaces its files too.
+    OverrideRecord held = record(change.scope, key);
+    List<Long> alsoReplaces =
+        held == null || held.isVoidedBy(parent) || held.supersededOn().contains(self())
+            ? new ArrayList<>()
+            : new ArrayList<>(
+                OverrideRecord.union(
+                    held.alsoReplaces(), List.of(OverrideRecord.hash(held.configured()))));
+    alsoReplaces.remove(Long.valueOf(loaded.baseHash()));
     return new OverrideRecord(
         change.scope,
         key,
@@ -228,7 +238,7 @@ final class Pass {
         nowMs,
         occurrences,
         loaded.configured(),
-        List.of(),
+        alsoReplaces,
         Occurrence.areAsConfigured(occurrences, loaded.configured()) ? List.of(self()) : List.of(),
         new OverrideRecord.Sent(
             change.id, change.call.user(), parent == null ? 0 : parent.changeId()));

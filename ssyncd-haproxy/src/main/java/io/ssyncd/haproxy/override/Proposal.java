@@ -8,8 +8,8 @@ import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.Scope;
 
 /**
- * A member's request to change one override. A repeated proposal has no further effect, so a member
- * retries until it has the outcome. Its encoding is {@code type u8 | sender | override}.
+ * A member's request to change one override. A member retries until it has the outcome. Its
+ * encoding is {@code type u8 | sender | override}.
  */
 record Proposal(Type type, String sender, OverrideRecord override) {
   /** Leaves room in a record for the hashes and names of 31 balancers. */
@@ -17,9 +17,9 @@ record Proposal(Type type, String sender, OverrideRecord override) {
 
   /** The ordinals are sent and stored, so only append constants. */
   enum Type {
-    /** A member of release 1.3.0 has found a change in its HAProxy. */
+    /** A command is sent again, or release 1.3.0 has found a change. The later change wins. */
     CHANGE,
-    /** Such a member has found configured values that no record can hold. */
+    /** Release 1.3.0 has found configured values that no record can hold. */
     DELETE,
     /** The override applies to the sender's configured values. */
     APPLIES,

@@ -1,5 +1,6 @@
 package io.ssyncd.haproxy.override;
 
+import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.OpaqueRecord;
 import io.ssyncd.session.SessionRecord;
@@ -12,9 +13,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides proposals on the leader. Commands apply in the order of their arrival. A member of
- * release 1.3.0 can propose a change long after it was made, so there the later change wins.
- * Confined to the ingest thread.
+ * Decides proposals on the leader. Commands apply in the order of their arrival. A repeated
+ * command, or a change of release 1.3.0, can arrive late, so there the later change wins. Confined
+ * to the ingest thread.
  */
 final class ProposalArbiter {
   private static final Logger log = LoggerFactory.getLogger(ProposalArbiter.class);
@@ -35,6 +36,7 @@ final class ProposalArbiter {
         case COMMAND -> decideCommand(proposal.override(), OverrideRecord.of(held));
         case VOID ->
             isSameChange(OverrideRecord.of(held), proposal.override())
+                    && isVoid(proposal.override(), state)
                 ? new Mutation.Delete(proposal.key())
                 : null;
         case CHANGE, DELETE -> decideChange(proposal, held, state, nowMs);
@@ -48,6 +50,19 @@ final class ProposalArbiter {
   private static @Nullable Mutation decideCommand(
       OverrideRecord command, @Nullable OverrideRecord held) {
     return isSameChange(held, command) ? null : new Mutation.Put(command.toRecord());
+  }
+
+  /** The sender's replica may have been behind, so only the leader's can prove this. */
+  private static boolean isVoid(OverrideRecord override, TableView state) {
+    String parentKey =
+        override.scope().kind() == Kind.HAPROXY_MAP
+            ? MapVersions.HEAD
+            : ServerSetting.keyOf(ServerSetting.serverOf(override.key()), ServerSetting.DEFINITION);
+    OverrideRecord parent =
+        OverrideRecord.of(state.get(OverrideRecord.recordKey(override.scope(), parentKey)));
+    return MapVersions.isPart(override.key())
+        ? !isSameChange(parent, override)
+        : override.isVoidedBy(parent);
   }
 
   private static boolean isSameChange(@Nullable OverrideRecord held, OverrideRecord seen) {

@@ -12,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -20,6 +22,8 @@ public final class ServerChanges {
   static final String ADDED = "New server registered";
   static final String DELETED = "Server deleted";
 
+  private static final Pattern NEW_HOST = Pattern.compile("IP changed from '[^']*' to '([^']+)'");
+  private static final Pattern NEW_PORT = Pattern.compile("port changed from '[^']*' to '(\\d+)'");
   private static final Set<String> CHECK_RESULTS = Set.of("health", "agent");
 
   private final Pass pass;
@@ -211,7 +215,7 @@ public final class ServerChanges {
     }
   }
 
-  /** Takes the value from HAProxy, which resolves percentages and normalises addresses. */
+  /** Takes the value from HAProxy, which resolves percentages. */
   private String resultOf(ServerSetting setting, ServerRow before)
       throws IOException, InterruptedException {
     if (setting == ServerSetting.AGENT_SEND) {
@@ -223,14 +227,25 @@ public final class ServerChanges {
         default -> command.word(4);
       };
     }
+    if (setting == ServerSetting.ADDRESS) {
+      return newAddress(before);
+    }
     ServerRow row = backend.readAgain().row(before.name());
     if (row == null) {
       throw new IOException(before.fullName() + " was deleted meanwhile");
     }
-    String value = setting.read(pass.socket, row);
-    return setting == ServerSetting.ADDRESS && command.word(6).matches("[-+]\\d+")
-        ? value.substring(0, value.lastIndexOf(':') + 1) + command.word(6)
-        : value;
+    return setting.read(pass.socket, row);
+  }
+
+  /** HAProxy 3 changes the address only after its response, so a read could miss that. */
+  private String newAddress(ServerRow before) {
+    Matcher host = NEW_HOST.matcher(change.response);
+    Matcher port = NEW_PORT.matcher(change.response);
+    return (host.find() ? host.group(1) : before.column(ServerRow.Column.ADDRESS))
+        + ":"
+        + (command.word(6).matches("[-+]\\d+")
+            ? command.word(6)
+            : port.find() ? port.group(1) : before.port());
   }
 
   private void add(String localKey, OverrideRecord record, Loaded loaded) {

@@ -18,27 +18,35 @@ import org.jspecify.annotations.Nullable;
  * @param agentState those of {@code srv_agent_state}
  */
 record ServerRow(List<String> columns, int adminState, int checkState, int agentState) {
-  static final int WEIGHT = 7;
-  static final int CONFIGURED_WEIGHT = 8;
-  static final int HOST_NAME = 17;
-  static final int CHECK_PORT = 21;
-  static final int CHECK_ADDRESS = 22;
-  static final int AGENT_ADDRESS = 23;
-  static final int AGENT_PORT = 24;
+  enum Column {
+    BACKEND_ID(0),
+    BACKEND(1),
+    ID(2),
+    NAME(3),
+    ADDRESS(4),
+    ADMIN_STATE(6),
+    WEIGHT(7),
+    CONFIGURED_WEIGHT(8),
+    CHECK_STATE(13),
+    AGENT_STATE(14),
+    FORCED_ID(16),
+    HOST_NAME(17),
+    PORT(18),
+    SRV_RECORD(19),
+    CHECK_PORT(21),
+    CHECK_ADDRESS(22),
+    AGENT_ADDRESS(23),
+    AGENT_PORT(24);
+
+    private final int index;
+
+    Column(int index) {
+      this.index = index;
+    }
+  }
 
   static final int CHECK_CONFIGURED = 0x02;
   static final int CHECK_ENABLED = 0x04;
-
-  private static final int BACKEND_ID = 0;
-  private static final int BACKEND = 1;
-  private static final int ID = 2;
-  private static final int NAME = 3;
-  private static final int ADDRESS = 4;
-  private static final int ADMIN_STATE = 6;
-  private static final int CHECK_STATE = 13;
-  private static final int AGENT_STATE = 14;
-  private static final int PORT = 18;
-  private static final int SRV_RECORD = 19;
 
   // The other bits of the admin state are inherited from a tracked server.
   private static final int FORCED_MAINTENANCE = 0x01;
@@ -59,9 +67,9 @@ record ServerRow(List<String> columns, int adminState, int checkState, int agent
     String[] columns = line.split(" ", -1);
     return new ServerRow(
         Arrays.asList(columns),
-        Integer.parseInt(columns[ADMIN_STATE]),
-        Integer.parseInt(columns[CHECK_STATE]),
-        Integer.parseInt(columns[AGENT_STATE]));
+        Integer.parseInt(columns[Column.ADMIN_STATE.index]),
+        Integer.parseInt(columns[Column.CHECK_STATE.index]),
+        Integer.parseInt(columns[Column.AGENT_STATE.index]));
   }
 
   /**
@@ -100,25 +108,25 @@ record ServerRow(List<String> columns, int adminState, int checkState, int agent
   }
 
   /** Returns an empty text for a value that is not set. */
-  String column(int index) {
-    String text = index < columns.size() ? columns.get(index) : "";
+  String column(Column column) {
+    String text = column.index < columns.size() ? columns.get(column.index) : "";
     return text.equals("-") ? "" : text;
   }
 
   String backendId() {
-    return columns.get(BACKEND_ID);
+    return columns.get(Column.BACKEND_ID.index);
   }
 
   String backend() {
-    return columns.get(BACKEND);
+    return columns.get(Column.BACKEND.index);
   }
 
   String id() {
-    return columns.get(ID);
+    return columns.get(Column.ID.index);
   }
 
   String name() {
-    return columns.get(NAME);
+    return columns.get(Column.NAME.index);
   }
 
   String fullName() {
@@ -126,23 +134,23 @@ record ServerRow(List<String> columns, int adminState, int checkState, int agent
   }
 
   String port() {
-    return column(PORT);
+    return column(Column.PORT);
   }
 
   /** Returns {@code IP:PORT}, or an empty text for a Unix socket or an unresolved name. */
   String address() {
-    return column(ADDRESS).isEmpty() ? "" : column(ADDRESS) + ":" + port();
+    return column(Column.ADDRESS).isEmpty() ? "" : column(Column.ADDRESS) + ":" + port();
   }
 
   boolean hasSrvRecord() {
-    return !column(SRV_RECORD).isEmpty();
+    return !column(Column.SRV_RECORD).isEmpty();
   }
 
   /** Returns the SRV record, or the host name and port, or an empty text for a fixed address. */
   String dnsName() {
     return hasSrvRecord()
-        ? column(SRV_RECORD)
-        : column(HOST_NAME).isEmpty() ? "" : column(HOST_NAME) + ":" + port();
+        ? column(Column.SRV_RECORD)
+        : column(Column.HOST_NAME).isEmpty() ? "" : column(Column.HOST_NAME) + ":" + port();
   }
 
   /**

@@ -74,13 +74,13 @@ enum ServerSetting {
   String read(AdminSocket socket, ServerRow row) throws IOException, InterruptedException {
     return switch (this) {
       case ADDRESS -> row.address();
-      case HOST_NAME -> row.column(ServerRow.HOST_NAME);
-      case WEIGHT -> row.column(ServerRow.WEIGHT);
+      case HOST_NAME -> row.column(ServerRow.Column.HOST_NAME);
+      case WEIGHT -> row.column(ServerRow.Column.WEIGHT);
       case MAXCONN -> readMaxconn(socket, row);
-      case CHECK_ADDRESS -> row.column(ServerRow.CHECK_ADDRESS);
-      case CHECK_PORT -> row.column(ServerRow.CHECK_PORT);
-      case AGENT_ADDRESS -> row.column(ServerRow.AGENT_ADDRESS);
-      case AGENT_PORT -> row.column(ServerRow.AGENT_PORT);
+      case CHECK_ADDRESS -> row.column(ServerRow.Column.CHECK_ADDRESS);
+      case CHECK_PORT -> row.column(ServerRow.Column.CHECK_PORT);
+      case AGENT_ADDRESS -> row.column(ServerRow.Column.AGENT_ADDRESS);
+      case AGENT_PORT -> row.column(ServerRow.Column.AGENT_PORT);
       case AGENT_SEND -> "";
       case HEALTH_CHECK -> onIf(row.checkState() & ServerRow.CHECK_ENABLED);
       case AGENT_CHECK -> onIf(row.agentState() & ServerRow.CHECK_ENABLED);
@@ -110,7 +110,7 @@ enum ServerSetting {
    */
   @Nullable String configured(ServerRow row, boolean added) {
     return switch (this) {
-      case WEIGHT -> row.column(ServerRow.CONFIGURED_WEIGHT);
+      case WEIGHT -> row.column(ServerRow.Column.CONFIGURED_WEIGHT);
       case HEALTH_CHECK -> onIf(added ? 0 : row.checkState() & ServerRow.CHECK_CONFIGURED);
       case AGENT_CHECK -> onIf(added ? 0 : row.agentState() & ServerRow.CHECK_CONFIGURED);
       case STATE -> added ? "maint" : row.configuredState();

@@ -63,7 +63,12 @@ final class ServerWriter implements Subjects {
       }
     }
     for (String key : List.copyOf(pass.ledger.entriesOf(before.scope).keySet())) {
-      if (isDefinition(key) && !records.containsKey(key)) {
+      Applied entry = pass.ledger.get(before.scope, key);
+      if (entry != null && isDefinition(key) && !records.containsKey(key)) {
+        if (entry.isInForce()) {
+          // Their base is maintenance, and this server may have to stand in for the file's.
+          before.forgetSettings(entry.subject());
+        }
         pass.withdraw(before.scope, key);
       }
     }
@@ -132,7 +137,7 @@ final class ServerWriter implements Subjects {
     ServerRow row = backend.row(entry.subject());
     if (!entry.isInForce() && !entry.values().isEmpty()) {
       // The deletion of a file's server is withdrawn. It may have got only as far as maintenance.
-      return row != null && row.address().equals(entry.guard())
+      return row != null && row.address().equals(Backend.addressOf(entry))
           ? run(pass, CliCommand.of("set", "server", server, "state", row.configuredState()))
           : NEEDS_RELOAD;
     }
@@ -223,7 +228,8 @@ final class ServerWriter implements Subjects {
       // A slot without an address keeps its state, because its machine may return to it.
       if (entry != null
           && (backend.identityOf(row) != null
-              || !records.containsKey(ServerSetting.keyOf(entry.guard(), setting.word)))) {
+              || !records.containsKey(
+                  ServerSetting.keyOf(Backend.addressOf(entry), setting.word)))) {
         pass.withdraw(backend.scope, key);
       }
     } else if (!pass.isJudged(key, record) && record.occurrences().size() == 1) {

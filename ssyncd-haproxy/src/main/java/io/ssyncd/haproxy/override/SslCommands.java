@@ -46,6 +46,20 @@ record SslCommands(AdminSocket socket) {
         : response.startsWith("Filename: ") ? List.of(EMPTY) : List.of();
   }
 
+  /** Returns the certificate of the open transaction, or an empty text. */
+  String readTransaction() throws IOException, InterruptedException {
+    return run("show", "ssl", "cert")
+        .lines()
+        .filter(line -> line.startsWith("*"))
+        .findFirst()
+        .orElse("*")
+        .substring(1);
+  }
+
+  void abort(String name) throws IOException, InterruptedException {
+    var unused = run("abort", "ssl", "cert", name);
+  }
+
   String create(String name) throws IOException, InterruptedException {
     String response = run("new", "ssl", "cert", name);
     return failureUnless(response.startsWith("New empty"), response);
@@ -77,7 +91,7 @@ record SslCommands(AdminSocket socket) {
       failure = failureUnless(response.endsWith(SUCCESS), response);
     }
     if (!failure.isEmpty() && ownsTransaction) {
-      var unused = run("abort", "ssl", "cert", name);
+      abort(name);
     }
     return failure;
   }

@@ -31,6 +31,7 @@ final class ClientSession implements CommandReader.Input {
 
   private boolean prompts;
   private boolean interactive;
+  private boolean reportedSlowCommit;
 
   ClientSession(ClientConnection client, LocalHaproxy haproxy, ClusterCommands cluster) {
     this.client = client;
@@ -109,6 +110,7 @@ final class ClientSession implements CommandReader.Input {
     } else if (modes.containsKey("operator") || modes.containsKey("user")) {
       client.write(prefix("error") + "Permission denied\n");
     } else {
+      reportedSlowCommit = false;
       CliResponse response = cluster.execute(type, call, this::onSlowCommit);
       String text = response.haproxy();
       client.write(
@@ -119,7 +121,8 @@ final class ClientSession implements CommandReader.Input {
 
   /** socat would exit silently before the outcome, which looks like success. */
   private void onSlowCommit() {
-    if (client.hasInputEnded()) {
+    if (!reportedSlowCommit && client.hasInputEnded()) {
+      reportedSlowCommit = true;
       note("warning", "The commit is slow. If no empty line follows, its outcome is unknown.");
     }
   }

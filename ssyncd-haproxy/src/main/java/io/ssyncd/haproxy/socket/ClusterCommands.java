@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Lock;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -59,18 +60,25 @@ public final class ClusterCommands {
 
   CliResponse execute(CommandType type, CliCall call, Runnable onSlowCommit)
       throws IOException, InterruptedException, RefusedCommandException {
-    lock.lockInterruptibly();
+    if (!lock.tryLock(OverrideEndpoint.SLOW_COMMIT.toNanos(), TimeUnit.NANOSECONDS)) {
+      onSlowCommit.run();
+      lock.lockInterruptibly();
+    }
+    OverrideEndpoint.Outcome outcome;
     try {
-      return switch (type) {
-        case SERVER -> endpoint(OverrideKind.SERVERS).execute(call, onSlowCommit);
-        case MAP -> endpoint(OverrideKind.MAPS).execute(call, onSlowCommit);
-        case CERTIFICATE -> endpoint(OverrideKind.CERTIFICATES).execute(call, onSlowCommit);
-        case TABLE -> changeTable(call);
-        default -> runOnce(call);
-      };
+      if (type == CommandType.TABLE || type == CommandType.MOMENTARY) {
+        return type == CommandType.TABLE ? changeTable(call) : runOnce(call);
+      }
+      outcome =
+          endpoint(
+                  type == CommandType.SERVER
+                      ? OverrideKind.SERVERS
+                      : type == CommandType.MAP ? OverrideKind.MAPS : OverrideKind.CERTIFICATES)
+              .execute(call, onSlowCommit);
     } finally {
       lock.unlock();
     }
+    return outcome.await();
   }
 
   private OverrideEndpoint endpoint(OverrideKind kind) throws RefusedCommandException {

@@ -175,4 +175,28 @@ class CertificateOverridesTest extends SocketFixture {
     assertThat(one.send("commit ssl cert " + first)).contains("refused");
     assertThat(served(one, "first.test")).isEqualTo("old");
   }
+
+  @Test
+  void aCertificateFromHaproxysOwnSocketDoesNotCountAsConfigured() throws IOException {
+    Balancer one = start(sections);
+    one.haproxy.command("set ssl cert " + first + " <<\n" + newCertificate("first.test", "local"));
+    one.haproxy.command("commit ssl cert " + first);
+    install(one, first, newCertificate("first.test", "renewed"));
+    one.reload();
+    assertThat(served(one, "first.test")).isEqualTo("renewed");
+    install(one, first, Files.readString(first));
+    eventually(() -> assertThat(count(Kind.HAPROXY_CERT)).isZero());
+  }
+
+  @Test
+  void anAbandonedTransactionOnlyDelaysOtherCertificates() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    add(one);
+    two.send("set ssl cert " + added + " <<\n" + newCertificate("added.test", "abandoned"));
+    assertThat(install(one, first, newCertificate("first.test", "renewed")))
+        .contains("lb2", "transaction");
+    eventually(() -> assertThat(served(two, "first.test")).isEqualTo("renewed"));
+    assertThat(served(two, "added.test")).isEqualTo("added");
+  }
 }

@@ -48,7 +48,7 @@ class ClusterSocketTest extends SocketFixture {
     for (String input :
         List.of(
             "get weight shop/web1\n",
-            "set weight shop/web1 7; get weight shop/web1;get weight shop/none\r\n",
+            "set weight shop/web1 7; get weight shop/web1;get weight shop/none\n",
             "set server shop/web1 state sleepy\n",
             "set server shop/none state maint\n",
             "set server shop/web1 addr 127.0.0.9 port 81\n",
@@ -61,6 +61,7 @@ class ClusterSocketTest extends SocketFixture {
             "prompt\nset weight shop/web2 2;get weight shop/web2\nget weight shop/web1\nquit\n")) {
       assertThat(one.exchange(input)).as(input).isEqualTo(exchange(plain, input));
     }
+    assertThat(one.exchange("get weight shop/web1\r\n")).isEqualTo("7 (initial 1)\n\n");
     assertThat(servers(two.haproxy)).isEqualTo(servers(plain));
     assertThat(entries(two.haproxy, "map", map)).isEqualTo(entries(plain, "map", map));
   }

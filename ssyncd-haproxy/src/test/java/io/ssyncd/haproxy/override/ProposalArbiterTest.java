@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.session.Kind;
 import io.ssyncd.session.Mutation;
 import io.ssyncd.session.Scope;
+import io.ssyncd.session.SessionRecord;
 import io.ssyncd.table.TableView;
 import java.lang.reflect.Proxy;
 import java.util.List;
@@ -29,6 +30,7 @@ class ProposalArbiterTest {
   }
 
   private final ProposalArbiter arbiter = new ProposalArbiter();
+  private SessionRecord definition;
 
   private Mutation decide(
       Proposal.Type type, OverrideRecord proposed, OverrideRecord held, long deletedAtMs) {
@@ -37,7 +39,8 @@ class ProposalArbiterTest {
             Proxy.newProxyInstance(
                 getClass().getClassLoader(),
                 new Class<?>[] {TableView.class},
-                (view, droppedAtMs, key) -> OptionalLong.of(deletedAtMs));
+                (view, method, key) ->
+                    method.getName().equals("get") ? definition : OptionalLong.of(deletedAtMs));
     return arbiter.decide(
         new Proposal(type, "two", proposed).toRecord(),
         held == null ? null : held.toRecord(),
@@ -80,7 +83,9 @@ class ProposalArbiterTest {
   }
 
   @Test
-  void aVoidedOverrideDoesNotTakeItsSuccessorWithIt() {
+  void onlyTheLeadersReplicaVoidsAnOverride() {
+    assertThat(decide(Proposal.Type.VOID, command(1, 100), command(1, 100), 0)).isNull();
+    definition = command(5, 200).toRecord();
     assertThat(decide(Proposal.Type.VOID, command(1, 100), command(3, 100), 0)).isNull();
     assertThat(decide(Proposal.Type.VOID, command(1, 100), command(1, 100), 0))
         .isInstanceOf(Mutation.Delete.class);

@@ -13,6 +13,7 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Random;
@@ -284,6 +285,68 @@ class ServerOverridesTest extends SocketFixture {
     assertThat(stateOf(start(FARM.replace("127.0.0.", "127.0.3.")), "web1")).isEqualTo("ready");
     perHostAddresses = List.of("shop");
     assertThat(stateOf(start(FARM.replace("127.0.0.", "127.0.4.")), "web1")).isEqualTo("maint");
+  }
+
+  @Test
+  void aDisabledBackendHarmsNeitherHaproxyNorOtherBackends() throws IOException {
+    String other = "backend zoo\n server web1 127.0.0.13:80\n";
+    Balancer one = start(FARM.replace(".12:80", ".12:80 id 7") + other);
+    one.run(
+        "disable server shop/web1; set weight shop/web2 0; set maxconn server shop/web1 3; disable"
+            + " server zoo/web1");
+    one.stopDaemon();
+    for (String farm : List.of(FARM, "backend shop\n server web2 127.0.0.12:80 id 7\n")) {
+      one.configure(farm + "  disabled\n" + other).haproxy.reload();
+      eventually(
+          () -> assertThat(one.haproxy.command("show stat")).containsPattern("zoo,web1,.*MAINT"));
+    }
+    one.startDaemon();
+    one.run("enable server zoo/web1");
+    eventually(() -> assertThat(count(Kind.HAPROXY_SERVER)).isZero());
+  }
+
+  @Test
+  void aLongUnfinishedLineDoesNotDelayHaproxysStart() throws IOException {
+    Balancer one = start(FARM);
+    one.run("disable server shop/web1");
+    one.stopDaemon();
+    Files.writeString(
+        one.data.resolve("haproxy/haproxy-server.overrides"),
+        "put\tshop\t" + "x".repeat(3 << 20),
+        StandardOpenOption.APPEND);
+    one.haproxy.reload();
+    eventually(() -> assertThat(stateOf(one, "web1")).isEqualTo("maint"));
+  }
+
+  @Test
+  void theResetOfAReplacedServerLeavesOneInService() throws IOException {
+    Balancer one = start(FARM);
+    for (String server : List.of("web1 127.0.0.11:80", "web2 127.0.0.22:80")) {
+      one.send(
+          "disable server shop/%1$s; del server shop/%1$s; add server shop/%2$s; enable server shop/%1$s"
+              .formatted(server.substring(0, 4), server));
+    }
+    resetAll();
+    eventually(
+        () ->
+            assertThat(one.warnings()).contains("shop/web2 (only a reload").doesNotContain("web1"));
+    assertThat(List.of(stateOf(one, "web1"), stateOf(one, "web2"))).containsOnly("ready");
+    one.reload();
+    assertThat(servers(one.haproxy)).isEqualTo(servers(startPlain(FARM)));
+  }
+
+  @Test
+  void aBalancerWithOtherFilesGetsTheChangeThatItHasMissed() throws IOException {
+    Balancer one = start(FARM);
+    Balancer two = start(FARM.replace(".11:80", ".11:80 weight 2"));
+    one.run("set weight shop/web1 5");
+    eventually(() -> assertThat(log).hasSize(2));
+    two.stopDaemon();
+    two.haproxy.close();
+    one.send("set weight shop/web1 6");
+    two.haproxy.start();
+    two.startDaemon();
+    assertThat(servers(two.haproxy)).isEqualTo(servers(one.haproxy));
   }
 
   @Test

@@ -36,6 +36,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.List;
 import java.util.Map;
@@ -117,11 +119,18 @@ abstract class SocketFixture {
 
   /** Does what {@code overrides reset --all} does. */
   void resetAll() {
+    List<Mutation> deletions = new ArrayList<>();
     for (Scope scope : cluster.table().counts().keySet()) {
       cluster.table().records(scope).stream()
           .filter(record -> !MapVersions.isPart(((OpaqueKey) record.key()).key().latin1()))
-          .forEach(record -> commit(new Mutation.Delete(record.key())));
+          .forEach(record -> deletions.add(new Mutation.Delete(record.key())));
     }
+    // One batch deletes them all, so no balancer sees a definition that has lost its settings.
+    deletions.sort(
+        Comparator.comparing(
+            each ->
+                !((OpaqueKey) ((Mutation.Delete) each).key()).key().latin1().endsWith(" server")));
+    deletions.forEach(this::commit);
   }
 
   static void eventually(ThrowingRunnable assertion) {
