@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 /** An endpoint for one override kind, whose changes the test makes. */
 final class FakeOverrides
     implements EndpointFactory, ClusterAwareEndpoint, SessionSource, SessionSink {
-  private static final Duration POLL = Duration.ofMillis(5);
+  private static final Duration POLL = Duration.ofMillis(50);
 
   private final Kind kind;
   private final List<OpaqueRecord> pending = new ArrayList<>();
@@ -53,16 +53,17 @@ final class FakeOverrides
             Bytes.utf8(String.join("|", value, configured, supersededOn))));
   }
 
+  /** Offers each change until it is committed, because a feed that restarts drops its queue. */
   synchronized void commit() {
-    for (OpaqueRecord record : pending) {
-      if (!offer(record)) {
-        await().pollInterval(POLL).until(() -> offer(record));
-      }
-    }
-    if (!pending.isEmpty()) {
-      await().pollInterval(POLL).until(() -> pending.stream().allMatch(this::isCommitted));
-    }
-    pending.clear();
+    await()
+        .pollDelay(Duration.ZERO)
+        .pollInterval(POLL)
+        .until(
+            () -> {
+              pending.removeIf(this::isCommitted);
+              pending.forEach(this::offer);
+              return pending.isEmpty();
+            });
   }
 
   @Override
@@ -73,9 +74,11 @@ final class FakeOverrides
     return List.of();
   }
 
-  private boolean offer(OpaqueRecord record) {
+  private void offer(OpaqueRecord record) {
     Intake to = intake;
-    return to != null && to.offer(new Mutation.Put(record));
+    if (to != null) {
+      boolean unused = to.offer(new Mutation.Put(record));
+    }
   }
 
   private boolean isCommitted(OpaqueRecord record) {
