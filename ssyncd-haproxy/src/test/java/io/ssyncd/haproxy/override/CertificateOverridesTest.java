@@ -199,4 +199,37 @@ class CertificateOverridesTest extends SocketFixture {
     eventually(() -> assertThat(served(two, "first.test")).isEqualTo("renewed"));
     assertThat(served(two, "added.test")).isEqualTo("added");
   }
+
+  /** HAProxy's issues 2219 and 3053. */
+  @Test
+  void aCertificateJoinsADirectoryThatWasEmpty() throws IOException {
+    list = Files.createDirectory(directory.resolve("certificates"));
+    added = list.resolve("added.pem");
+    sections = "backend shop\nfrontend tls\n bind $DIR/tls.sock ssl strict-sni crt " + list + "\n";
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    assertThat(
+            one.send("new ssl cert " + added)
+                + install(one, added, newCertificate("added.test", "added"))
+                + one.send("add ssl crt-list " + list + " " + added))
+        .doesNotContain("ssyncd:");
+    assertThat(served(two, "added.test")).isEqualTo("added");
+    two.reload();
+    assertThat(served(two, "added.test")).isEqualTo("added");
+  }
+
+  /** HAProxy's issue 2818. */
+  @Test
+  void aChainWithWindowsLineEndsReachesEveryBalancer() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    String chain = newCertificate("issuer.test", "issuer").split("(?=-----BEGIN PRIVATE)", -1)[0];
+    install(one, first, newCertificate("first.test", "renewed") + chain.replace("\n", "\r\n"));
+    assertThat(two.haproxy.command("show ssl cert " + first))
+        .contains("renewed", "Chain Subject: /O=issuer");
+    two.stopDaemon();
+    two.haproxy.reload();
+    assertThat(two.haproxy.command("show ssl cert " + first))
+        .contains("renewed", "Chain Subject: /O=issuer");
+  }
 }

@@ -314,4 +314,45 @@ class MapOverridesTest extends SocketFixture {
     return new OverrideRecord(
         scope, key, "lb1", 1000, values, configured, List.of(), List.of(), null);
   }
+
+  /** HAProxy's issues 400 and 2756, and the Data Plane API's issue 335. */
+  @Test
+  void escapedCharactersMeanTheSameOnEveryBalancerAndAfterAReload() throws IOException {
+    HaproxyProcess plain = startPlain(sections);
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    for (String form :
+        List.of(
+            "add map %s ^a\\.b$ dropped",
+            "add map %s ^a\\\\.b$ kept",
+            "add map %s semicolon foo\\;bar",
+            "add map %s blank two\\ words",
+            "add map %s <<\n^c\\.d$ one; two\n",
+            "del map %s ^a.b$")) {
+      assertThat(one.send(form.formatted(map))).isEqualTo(plain.command(form.formatted(map)));
+    }
+    List<String> expected = entries(plain, "map", map);
+    assertThat(mapOf(two)).isEqualTo(expected).contains("semicolon foo;bar");
+    two.stopDaemon();
+    two.haproxy.reload();
+    assertThat(mapOf(two)).isEqualTo(expected);
+  }
+
+  /** HAProxy's issue 2658. */
+  @Test
+  void oneInteractiveConnectionFillsAVersionWithManyPayloads() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    String version = "@" + one.send("prepare map " + map).replaceAll("\\D", "");
+    List<String> lines = IntStream.range(0, 1000).mapToObj(i -> "k" + i + " " + i).toList();
+    StringBuilder script = new StringBuilder("prompt\n");
+    for (int from = 0; from < lines.size(); from += 100) {
+      script.append(
+          "add map %s %s <<\n%s\n\n"
+              .formatted(version, map, String.join("\n", lines.subList(from, from + 100))));
+    }
+    assertThat(one.exchange(script + "commit map " + version + " " + map + "\nquit\n"))
+        .doesNotContain("ssyncd:");
+    assertThat(mapOf(two)).isEqualTo(lines);
+  }
 }

@@ -13,9 +13,11 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Random;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
@@ -405,5 +407,37 @@ class ServerOverridesTest extends SocketFixture {
       addresses.add(InetAddress.getByName("127.0.9." + machine));
     }
     dns.setAddresses(addresses);
+  }
+
+  /** A state file cannot tell a command from the configuration (HAProxy's issues 1412, 2103). */
+  @Test
+  void aStateFileNeitherEndsAnOverrideNorLosesItsOtherChanges() throws IOException {
+    Path saved = write("server.state", "1\n");
+    String farm =
+        FARM + "  load-server-state-from-file global\nglobal\n  server-state-file " + saved + "\n";
+    Balancer one = start(farm);
+    one.run("disable server shop/web1; set weight shop/web1 7");
+    one.haproxy.command("set server shop/web2 state drain");
+    Map<String, String> expected = servers(one.haproxy);
+    Files.writeString(saved, one.haproxy.command("show servers state"));
+    one.reload();
+    assertThat(servers(one.haproxy)).isEqualTo(expected);
+    assertThat(servers(start(FARM).haproxy)).containsEntry("web1", "127.0.0.11:80 maint 7");
+    resetAll();
+    eventually(
+        () ->
+            assertThat(servers(one.haproxy).values())
+                .containsExactly("127.0.0.11:80 ready 1", "127.0.0.12:80 drain 1"));
+  }
+
+  @Test
+  void aProcessThatReplacesAnotherAtOnceStartsWithTheOverrides() throws IOException {
+    Balancer one = start(FARM);
+    one.run("disable server shop/web1");
+    for (int round = 0; round < 5; round++) {
+      one.haproxy.reload();
+      one.reload();
+      assertThat(stateOf(one, "web1")).isEqualTo("maint");
+    }
   }
 }
