@@ -14,6 +14,8 @@ services:
       # With SELinux, z labels the directory for all containers, and Z for only one. Other hosts ignore both.
       - ./haproxy:/etc/haproxy:ro,z
       - sockets:/run/haproxy
+      # ssyncd-overrides.lua reads the overrides from here, before HAProxy drops its privileges.
+      - data:/var/lib/ssyncd:ro
 
   ssyncd:
     image: localhost/ssyncd

@@ -96,7 +96,7 @@ start_host() {
 install_example() {
   local host=$1 directory=$work/$1/balancer
   cp -r "$top/deploy/container/." "$directory" &&
-    cp "$top/deploy/examples/ssyncd-wait.lua" "$directory/haproxy" &&
+    cp "$top/deploy/examples/"ssyncd-{wait,overrides}.lua "$directory/haproxy" &&
     install -o 7777 -m 600 "$work/tls/"{ca.crt,"$host.crt","$host.key"} "$directory/ssyncd" &&
     sed -i "s/node = lb1/node = $host/" "$directory/ssyncd/ssyncd.conf"
 }
@@ -115,4 +115,9 @@ http_code() {
 # admin HOST COMMAND: sends a command to HAProxy's admin socket.
 admin() {
   echo "$2" | on "$1" socat - "$work/store/volumes/balancer_sockets/_data/admin.sock"
+}
+
+# cluster HOST COMMAND: sends a command to the daemon's cluster socket.
+cluster() {
+  echo "$2" | on "$1" socat -t 30 - "$work/store/volumes/balancer_data/_data/ssyncd.sock.haproxy"
 }
