@@ -113,10 +113,12 @@ class PackageFilesTest {
   }
 
   @Test
-  void examplesIncludeTheLuaFileForHaproxy() throws IOException {
-    String lua = "deploy/examples/ssyncd-wait.lua";
-    assertThat(DebianPackage.fromCurrentBuild("ssyncd").readFile(DOC + "ssyncd/" + lua))
-        .isEqualTo(Files.readString(Path.of("..", lua)));
+  void examplesIncludeTheLuaFilesForHaproxy() throws IOException {
+    for (String name : List.of("ssyncd-wait.lua", "ssyncd-overrides.lua")) {
+      String lua = "deploy/examples/" + name;
+      assertThat(DebianPackage.fromCurrentBuild("ssyncd").readFile(DOC + "ssyncd/" + lua))
+          .isEqualTo(Files.readString(Path.of("..", lua)));
+    }
   }
 
   @Test
