@@ -258,7 +258,11 @@ public final class HaproxyProcess implements AutoCloseable {
 
   /** Runs a command on the runtime socket. */
   public String command(String command) throws IOException {
-    try (SocketChannel socket = connect("stats.sock")) {
+    return command(adminSocket(), command);
+  }
+
+  static String command(Path socketPath, String command) throws IOException {
+    try (SocketChannel socket = SocketChannel.open(UnixDomainSocketAddress.of(socketPath))) {
       socket.write(StandardCharsets.ISO_8859_1.encode(command + "\n"));
       return new String(
           Channels.newInputStream(socket).readAllBytes(), StandardCharsets.ISO_8859_1);

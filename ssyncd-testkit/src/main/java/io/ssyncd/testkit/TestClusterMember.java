@@ -70,6 +70,20 @@ public final class TestClusterMember implements AutoCloseable {
     return files.controlSocket();
   }
 
+  /** Returns the default of {@code haproxy.cluster-socket}. */
+  public Path clusterSocket() {
+    return Path.of(controlSocket() + ".haproxy");
+  }
+
+  /** Sends an HAProxy command to the cluster socket, and returns the whole response. */
+  public String sendToClusterSocket(String command) {
+    try {
+      return HaproxyProcess.command(clusterSocket(), command);
+    } catch (IOException e) {
+      throw new UncheckedIOException("The cluster socket of " + name + " has failed.", e);
+    }
+  }
+
   public Path keepalivedTrackFile() {
     return files.keepalivedTrackFile();
   }
@@ -109,7 +123,7 @@ public final class TestClusterMember implements AutoCloseable {
     installed = distribution;
   }
 
-  private UnpackedDistribution installedDistribution() {
+  public UnpackedDistribution installedDistribution() {
     return installed == null ? UnpackedDistribution.currentBuild() : installed;
   }
 

@@ -51,6 +51,11 @@ public record UnpackedDistribution(Path home) {
     return found;
   }
 
+  /** Returns false for 1.3.0 and earlier, which poll HAProxy for run-time changes instead. */
+  public boolean hasClusterSocket() {
+    return Files.exists(home.resolve("deploy/examples/ssyncd-overrides.lua"));
+  }
+
   public Path ssyncdPath() {
     return home.resolve("bin/ssyncd");
   }

@@ -255,6 +255,16 @@ public final class StickTableRecordStore implements LocalRecordStore, AutoClosea
     }
   }
 
+  /** Reloads the member's HAProxy, and waits until its daemon has ended the hold. */
+  void reload(TestClusterMember member) {
+    try {
+      haproxyOf(member).reload();
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+    haproxyOf(member).awaitEndOfHold();
+  }
+
   private HaproxyProcess haproxyOf(TestClusterMember member) {
     return Objects.requireNonNull(proxies.get(member.name()));
   }

@@ -19,9 +19,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.EnumSet;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -33,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * <p>For each mix of old and new members, one member of each release becomes the leader and changes
  * every kind of replicated state. State also changes while a member is down, so that the member has
  * to catch up from the other release. After each step, all members must hold every acknowledged
- * change.
+ * change. HAProxy's overrides must also survive a reload after each restart of a member.
  */
 public final class UpgradeDrill implements AutoCloseable {
   /**
@@ -62,8 +60,8 @@ public final class UpgradeDrill implements AutoCloseable {
   private final CommittedSessionKeyCollector sessions = new CommittedSessionKeyCollector();
   private final List<Workload> workloads = new ArrayList<>();
   private final Optional<FileSetWorkload> fileSet;
+  private final Optional<OverrideWorkload> overrides;
   private final Optional<SharedDirectoryWorkload> sharedDirectory;
-  private final Map<TestClusterMember, UnpackedDistribution> installed = new HashMap<>();
   private int round;
 
   private UpgradeDrill(
@@ -82,9 +80,11 @@ public final class UpgradeDrill implements AutoCloseable {
             : Optional.empty();
     // This workload comes first, so that its files are replicated while the others wait.
     sharedDirectory.ifPresent(workloads::add);
-    if (features.contains(OptionalReplicationFeature.OVERRIDES)) {
-      workloads.add(new OverrideWorkload(testbed));
-    }
+    overrides =
+        features.contains(OptionalReplicationFeature.OVERRIDES)
+            ? Optional.of(new OverrideWorkload(testbed))
+            : Optional.empty();
+    overrides.ifPresent(workloads::add);
     testbed.recordStores().forEach(store -> workloads.add(new RecordWorkload(cluster, store)));
     if (features.contains(OptionalReplicationFeature.DATASET)) {
       workloads.add(new DatasetWorkload(testbed));
@@ -171,8 +171,10 @@ public final class UpgradeDrill implements AutoCloseable {
   }
 
   private void install(TestClusterMember member, UnpackedDistribution distribution) {
+    if (overrides.isPresent()) {
+      OverrideWorkload.adaptSettings(member, distribution);
+    }
     member.setInstalledDistribution(distribution);
-    installed.put(member, distribution);
   }
 
   /**
@@ -193,8 +195,9 @@ public final class UpgradeDrill implements AutoCloseable {
     install(member, release);
     member.start();
     transferLeadershipAndVerifyReplication(member);
+    overrides.ifPresent(OverrideWorkload::verifyOverridesSurviveReloads);
     cluster.members().stream()
-        .filter(other -> !release.equals(installed.get(other)))
+        .filter(other -> !release.equals(other.installedDistribution()))
         .findFirst()
         .ifPresent(this::transferLeadershipAndVerifyReplication);
   }
@@ -280,7 +283,9 @@ public final class UpgradeDrill implements AutoCloseable {
 
   private String describeInstalledReleases() {
     return cluster.members().stream()
-        .map(member -> member.name() + (old.equals(installed.get(member)) ? " old" : " new"))
+        .map(
+            member ->
+                member.name() + (old.equals(member.installedDistribution()) ? " old" : " new"))
         .collect(joining(", "));
   }
 
