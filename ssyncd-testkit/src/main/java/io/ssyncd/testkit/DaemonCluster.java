@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -96,7 +97,7 @@ public final class DaemonCluster implements AutoCloseable {
     command.addAll(List.of("tls", "init", "--cluster", "test"));
     command.addAll(List.of("--dir", MemberFiles.certificateDirectory(spec).toString()));
     spec.names.forEach(name -> command.addAll(List.of("--member", name)));
-    ExternalCommand.run(command).assertSuccess();
+    ExternalCommand.run(Path.of("."), command, TIMEOUT).assertSuccess();
   }
 
   /**
