@@ -2,27 +2,26 @@ package io.ssyncd.bench;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.ClusterSpec;
-import io.ssyncd.testkit.DaemonCluster;
 import io.ssyncd.testkit.HaproxyCluster;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.TestClusterMember;
+import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.awaitility.Awaitility;
 
 /**
- * Measures the replication of HAProxy's server states and of one large map on three members. The
- * same cluster first runs without {@code haproxy.server-states} and {@code haproxy.maps}.
+ * Measures the cluster socket on three balancers with many servers and one large map. A cluster
+ * without those servers and that map runs first, as the baseline for an idle daemon's CPU time.
+ *
+ * <p>A response, and the end of a hold, promise that HAProxy has the change. Every check therefore
+ * reads HAProxy once, without waiting, and fails the benchmark if the change is missing.
  */
 final class OverridesBenchmark {
   private static final int ENTRIES_PER_SERVER = 100;
@@ -30,14 +29,14 @@ final class OverridesBenchmark {
   private static final int RELOADS = 3;
   private static final int IDLE_SECONDS = Integer.getInteger("ssyncd.bench.seconds", 30);
 
-  /** A daemon's compiler is busy at first, so both runs measure at the same age. */
-  private static final int WARM_UP_SECONDS = 3 * IDLE_SECONDS / 2;
+  /** A daemon's compiler is busy at first, so both clusters are measured after the same pause. */
+  private static final int WARM_UP_SECONDS = Math.min(IDLE_SECONDS, 20);
 
   /** HAProxy 2.6 drops a payload that exceeds its buffer. */
   private static final int ENTRIES_PER_PAYLOAD = 150;
 
-  /** A random pause of up to the longest poll interval lets a command hit any phase of a poll. */
-  private static final int MAX_PAUSE_MS = 2000;
+  /** No client or check connects to the servers. */
+  private static final String SERVER_ADDRESS = "127.0.0.1:9";
 
   private final Path directory;
 
@@ -46,10 +45,14 @@ final class OverridesBenchmark {
 
   private final int entries;
   private final int backends;
-  private final Random random = new Random(1);
 
-  /** A command, and a cheap query whose response matches once a balancer has the change. */
+  /** A command, and a query whose response matches the regex if a balancer has the change. */
   private record Change(String name, String command, String query, String regex) {}
+
+  /** A check of one balancer. */
+  private interface Check {
+    void run(HaproxyProcess haproxy) throws IOException;
+  }
 
   OverridesBenchmark(Path directory, int entries) {
     this.directory = directory;
@@ -60,47 +63,77 @@ final class OverridesBenchmark {
 
   void run(int rounds, ObjectNode out) throws IOException, InterruptedException {
     out.put("servers", backends * SERVERS_PER_BACKEND).put("entries", entries);
+    out.put("settings", SsyncdCluster.SETTINGS);
     Files.writeString(map, lines(0, entries, "old"));
-    try (HaproxyCluster cluster = startCluster("without")) {
-      ObjectNode without = out.putObject("without");
-      TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
-      measureIdleMembers(cluster, without);
-      measureHold(cluster, without.putObject("holdMs"));
-      System.err.println("bench:   without the settings " + without);
+    ObjectNode idle = out.putObject("idle").put("seconds", IDLE_SECONDS);
+    double baseline;
+    try (HaproxyCluster cluster = startCluster("without", "")) {
+      baseline = measureIdleMembers(cluster, idle.putObject("without"));
     }
-    try (HaproxyCluster cluster =
-        startCluster("with", "haproxy.server-states = [\"*\"]", "haproxy.maps = [\"*.map\"]")) {
-      ObjectNode with = out.putObject("with");
-      TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
-      measureIdleMembers(cluster, with);
-      measureDelays(cluster, rounds, with.putObject("delayMs"));
-      measureHold(cluster, with.putObject("holdMs"));
-      System.err.println("bench:   with the settings " + with);
+    try (HaproxyCluster cluster = startCluster("with", largeSections())) {
+      TestClusterMember leader = cluster.daemons().awaitLeader();
+      TestClusterMember follower = cluster.daemons().followers().get(0);
+      for (Change change : changes(0)) {
+        long unused = timeCommand(cluster, leader, change);
+      }
+      double loaded = measureIdleMembers(cluster, idle.putObject("with"));
+      idle.put("daemonCpuRatio", Math.round(100 * loaded / baseline) / 100.0);
+      System.err.println("bench:   idle " + idle);
 
-      ObjectNode replaced = out.putObject("allEntriesReplaced");
-      replaced.put("delayMs", replaceAllEntries(cluster) / 1_000_000);
-      cluster.awaitHealthy();
-      measureIdleMembers(cluster, replaced);
-      measureHold(cluster, replaced.putObject("holdMs"));
+      ObjectNode commands = out.putObject("commandMs");
+      measureCommands(cluster, leader, follower, rounds, commands);
+      System.err.println("bench:   commands " + commands);
+
+      ObjectNode holds = out.putObject("holdMs");
+      List<Change> last = changes(2 * rounds);
+      measureHold(cluster, haproxy -> verify(haproxy, last), holds.putObject("someOverrides"));
+
+      out.put("commitMapMs", timeCommitOfWholeMap(cluster, follower) / 1_000_000);
+      measureHold(
+          cluster, haproxy -> verifyMap(haproxy, "committed"), holds.putObject("committedMap"));
+      System.err.println("bench:   commit map " + out.get("commitMapMs") + ", holds " + holds);
+
+      // A committed map is one override. Without a version, each added entry is its own.
+      long began = System.nanoTime();
+      execute(follower, "clear map " + map);
+      addAllEntries(follower, map.toString(), "added");
+      out.put("clearAndRefillMapMs", (System.nanoTime() - began) / 1_000_000);
+      Check isRefilled = haproxy -> verifyMap(haproxy, "added");
+      verifyEverywhere(cluster, isRefilled);
+      measureHold(cluster, isRefilled, holds.putObject("overrideForEveryEntry"));
     }
   }
 
-  private HaproxyCluster startCluster(String name, String... settings) throws IOException {
-    ClusterSpec spec =
-        SystemBench.baseClusterSpec(directory.resolve(name)).useProductionElectionTimeout();
-    List.of(settings).forEach(spec::addConfigLine);
+  /** Continues the sticky backend. */
+  private String largeSections() {
     StringBuilder sections =
-        new StringBuilder(HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "a"))
-            .append("  http-request set-var(txn.value) req.hdr(host),map_str(" + map + ")\n");
+        new StringBuilder("  http-request set-var(txn.value) req.hdr(host),map_str(" + map + ")\n");
     for (int backend = 0; backend < backends; backend++) {
-      sections.append("backend b" + backend + "\n");
+      sections.append("backend b" + backend + "\n  balance roundrobin\n");
       for (int server = 0; server < SERVERS_PER_BACKEND; server++) {
-        // A wildcard would leave out local servers. No client or check connects to these.
-        sections.append("  server s" + server + " 192.0.2.1:9\n");
+        sections.append("  server s" + server + " " + SERVER_ADDRESS + "\n");
       }
     }
-    HaproxyCluster cluster = new HaproxyCluster(spec, sections.toString());
+    return sections.toString();
+  }
+
+  /** Every HAProxy loads the start script, as in the guide. */
+  private HaproxyCluster startCluster(String name, String moreSections) throws IOException {
+    ClusterSpec spec =
+        SystemBench.baseClusterSpec(directory.resolve(name)).useProductionElectionTimeout();
+    SsyncdCluster.addConfiguredSettings(spec);
+    String sections =
+        HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "a") + moreSections;
+    Path script =
+        UnpackedDistribution.currentBuild().home().resolve("deploy/examples/ssyncd-overrides.lua");
+    HaproxyCluster cluster = new HaproxyCluster(spec, sections);
     try {
+      for (TestClusterMember member : cluster.daemons().members()) {
+        String global =
+            "global\n  setenv SSYNCD_OVERRIDES %s/haproxy\n  lua-load %s\n"
+                .formatted(member.dataDirectory(), script);
+        cluster.haproxy(member).configure(sections + global);
+      }
       cluster.start();
       cluster.proxies().forEach(HaproxyProcess::awaitEndOfHold);
       return cluster;
@@ -120,124 +153,165 @@ final class OverridesBenchmark {
         .collect(Collectors.joining());
   }
 
-  /** Sends each kind of change to the members in turn, so two thirds go to a follower. */
-  private void measureDelays(HaproxyCluster cluster, int rounds, ObjectNode out)
-      throws IOException, InterruptedException {
+  /** The two members take turns, so that neither profits more from the compiler's progress. */
+  private void measureCommands(
+      HaproxyCluster cluster,
+      TestClusterMember leader,
+      TestClusterMember follower,
+      int rounds,
+      ObjectNode out)
+      throws IOException {
     for (int kind = 0; kind < changes(0).size(); kind++) {
-      long[] nanos = new long[rounds];
+      long[] viaFollower = new long[rounds];
+      long[] viaLeader = new long[rounds];
       for (int round = 0; round < rounds; round++) {
-        TimeUnit.MILLISECONDS.sleep(random.nextInt(MAX_PAUSE_MS));
-        nanos[round] = timeUntilEverywhere(cluster, round, changes(round).get(kind));
+        viaFollower[round] = timeCommand(cluster, follower, changes(2 * round + 1).get(kind));
+        viaLeader[round] = timeCommand(cluster, leader, changes(2 * round + 2).get(kind));
       }
-      writeMedianAndMax(nanos, out.putObject(changes(0).get(kind).name()));
+      ObjectNode result = out.putObject(changes(0).get(kind).name());
+      writeMedianAndMax(viaFollower, result.putObject("follower"));
+      writeMedianAndMax(viaLeader, result.putObject("leader"));
+    }
+    if (cluster.daemons().awaitLeader() != leader) {
+      throw new IOException("The leader has changed during the measurement. Use an idle host.");
     }
   }
 
-  private List<Change> changes(int round) {
-    String backend = "b" + round % backends;
-    String server = "s" + round / backends;
-    String added = map + " " + key(entries + round);
-    String changed = map + " " + key(entries / 2 + round);
-    String deleted = map + " " + key(entries / 4 + round);
+  /** Returns one command of each kind. Each changes something, if the turns are sent in order. */
+  private List<Change> changes(int turn) {
+    String backend = "b" + turn % backends;
+    String server = "s" + turn / backends % SERVERS_PER_BACKEND;
+    boolean maint = turn / backends / SERVERS_PER_BACKEND % 2 == 0;
+    String states = "show servers state " + backend;
+    String added = map + " " + key(entries + turn);
+    String changed = map + " " + key((entries / 2 + turn) % entries);
+    String value = "new-" + turn;
+    String hasValue = "value=\"" + value + "\"";
     return List.of(
         new Change(
-            "serverState",
-            "set server " + backend + "/" + server + " state maint",
-            "show servers state " + backend,
+            "setServerState",
+            "set server " + backend + "/" + server + " state " + (maint ? "maint" : "drain"),
+            states,
             // The address and the operational state precede the administrative state.
-            " " + server + " \\S+ \\d+ 1 "),
-        new Change("addMap", "add map " + added + " new", "get map " + added, "found=yes"),
-        new Change("setMap", "set map " + changed + " new", "get map " + changed, "value=\"new\""),
-        new Change("delMap", "del map " + deleted, "get map " + deleted, "found=no"));
+            " " + server + " \\S+ \\d+ " + (maint ? "1 " : "8 ")),
+        new Change("addMap", "add map " + added + " " + value, "get map " + added, hasValue),
+        new Change("setMap", "set map " + changed + " " + value, "get map " + changed, hasValue),
+        new Change(
+            "addServer",
+            "add server " + backend + "/added" + turn + " " + SERVER_ADDRESS,
+            states,
+            " added" + turn + " "));
   }
 
-  /** Returns the nanoseconds from sending the command until all balancers have its effect. */
-  private static long timeUntilEverywhere(HaproxyCluster cluster, int turn, Change change)
+  /** Returns the nanoseconds from connecting until the end of the response. */
+  private static long timeCommand(HaproxyCluster cluster, TestClusterMember member, Change change)
       throws IOException {
-    List<HaproxyProcess> proxies = cluster.proxies();
     long began = System.nanoTime();
-    execute(proxies.get(turn % proxies.size()), change.command());
-    awaitEverywhere(cluster, change.query(), Pattern.compile(change.regex()).asPredicate());
-    return System.nanoTime() - began;
+    execute(member, change.command());
+    long nanos = System.nanoTime() - began;
+    verifyEverywhere(cluster, haproxy -> verify(haproxy, List.of(change)));
+    return nanos;
   }
 
-  private static void awaitEverywhere(
-      HaproxyCluster cluster, String query, Predicate<String> isExpected) {
-    for (HaproxyProcess haproxy : cluster.proxies()) {
-      Awaitility.await(query)
-          .atMost(DaemonCluster.TIMEOUT)
-          .pollInSameThread()
-          .pollDelay(Duration.ZERO)
-          .pollInterval(Duration.ofMillis(10))
-          .until(() -> isExpected.test(haproxy.command(query)));
-    }
+  /** Gives every key a new value, and returns the nanoseconds that the commit takes. */
+  private long timeCommitOfWholeMap(HaproxyCluster cluster, TestClusterMember member)
+      throws IOException {
+    String version = member.sendToClusterSocket("prepare map " + map).replaceAll("\\D", "");
+    String target = "@" + version + " " + map;
+    addAllEntries(member, target, "committed");
+    long began = System.nanoTime();
+    execute(member, "commit map " + target);
+    long nanos = System.nanoTime() - began;
+    verifyEverywhere(cluster, haproxy -> verifyMap(haproxy, "committed"));
+    return nanos;
   }
 
-  /** Gives every key a new value, and returns the nanoseconds from the commit until all have it. */
-  private long replaceAllEntries(HaproxyCluster cluster) throws IOException {
-    HaproxyProcess author = cluster.proxies().get(0);
-    String target = "@" + author.command("prepare map " + map).replaceAll("\\D", "") + " " + map;
+  private void addAllEntries(TestClusterMember member, String target, String value)
+      throws IOException {
     for (int from = 0; from < entries; from += ENTRIES_PER_PAYLOAD) {
       int to = Math.min(entries, from + ENTRIES_PER_PAYLOAD);
-      execute(author, "add map " + target + " <<\n" + lines(from, to, "replaced"));
+      execute(member, "add map " + target + " <<\n" + lines(from, to, value));
     }
-    long began = System.nanoTime();
-    execute(author, "commit map " + target);
-
-    // The keys may arrive in any order. A sample is cheap to poll, and the whole map confirms it.
-    for (int index : random.ints(100, 0, entries).toArray()) {
-      awaitEverywhere(
-          cluster, "get map " + map + " " + key(index), text -> text.contains("replaced-"));
-    }
-    awaitEverywhere(cluster, "show map " + map, text -> !text.contains(" old-"));
-    return System.nanoTime() - began;
   }
 
-  /** Reports the leader and one follower. Percentages are of one core. */
-  private static void measureIdleMembers(HaproxyCluster cluster, ObjectNode out)
+  private static void verifyEverywhere(HaproxyCluster cluster, Check check) throws IOException {
+    for (HaproxyProcess haproxy : cluster.proxies()) {
+      check.run(haproxy);
+    }
+  }
+
+  private static void verify(HaproxyProcess haproxy, List<Change> changes) throws IOException {
+    for (Change change : changes) {
+      String response = haproxy.command(change.query());
+      if (!Pattern.compile(change.regex()).matcher(response).find()) {
+        throw new IOException(
+            "The HAProxy of %s lacks \"%s\": %s"
+                .formatted(haproxy.configFile(), change.command(), response));
+      }
+    }
+  }
+
+  private void verifyMap(HaproxyProcess haproxy, String value) throws IOException {
+    // Each line of a dump starts with the entry's address.
+    String dump = haproxy.command("show map " + map).replaceAll("(?m)^0x\\S+ ", "");
+    if (!dump.strip().equals(lines(0, entries, value).strip())) {
+      throw new IOException(
+          "The HAProxy of %s does not have exactly the %s entries."
+              .formatted(haproxy.configFile(), value));
+    }
+  }
+
+  /**
+   * Reports the mean of the members, in percent of one core, and returns that of the daemons. One
+   * idle daemon uses too few clock ticks for a ratio.
+   */
+  private static double measureIdleMembers(HaproxyCluster cluster, ObjectNode out)
       throws IOException, InterruptedException {
-    List<TestClusterMember> members =
-        List.of(cluster.daemons().awaitLeader(), cluster.daemons().followers().get(0));
+    TimeUnit.SECONDS.sleep(WARM_UP_SECONDS);
     List<ProcessCounters> daemons = new ArrayList<>();
     List<ProcessCounters> proxies = new ArrayList<>();
-    for (TestClusterMember member : members) {
+    for (TestClusterMember member : cluster.daemons().members()) {
       daemons.add(ProcessCounters.read(member.daemonProcess().pid()));
       proxies.add(ProcessCounters.read(cluster.haproxy(member).workerPid()));
     }
     TimeUnit.SECONDS.sleep(IDLE_SECONDS);
-    List<ObjectNode> roles = List.of(out.putObject("leader"), out.putObject("follower"));
-    for (int i = 0; i < roles.size(); i++) {
-      double daemon = daemons.get(i).usageUntilNow().cpuPercent();
-      double haproxy = proxies.get(i).usageUntilNow().cpuPercent();
-      roles
-          .get(i)
-          .put("daemonCpuPercent", BenchmarkResults.roundForReport(daemon))
-          .put("haproxyCpuPercent", BenchmarkResults.roundForReport(haproxy))
-          .put("cpuPercent", BenchmarkResults.roundForReport(daemon + haproxy));
+    double daemon = meanCpuPercentSince(daemons);
+    out.put("daemonCpuPercent", BenchmarkResults.roundForReport(daemon))
+        .put("haproxyCpuPercent", BenchmarkResults.roundForReport(meanCpuPercentSince(proxies)));
+    double megabytes = LiveHeapMeter.measureBytes(cluster.daemons().awaitLeader()) / 1e6;
+    out.put("leaderLiveHeapMb", BenchmarkResults.roundForReport(megabytes));
+    return daemon;
+  }
+
+  private static double meanCpuPercentSince(List<ProcessCounters> readings) throws IOException {
+    double sum = 0;
+    for (ProcessCounters reading : readings) {
+      sum += reading.usageUntilNow().cpuPercent();
     }
-    for (int i = 0; i < roles.size(); i++) {
-      double megabytes = LiveHeapMeter.measureBytes(members.get(i)) / 1e6;
-      roles.get(i).put("liveHeapMb", BenchmarkResults.roundForReport(megabytes));
-    }
+    return sum / readings.size();
   }
 
   /** Measures from the first response of the leader's new worker until the end of its hold. */
-  private static void measureHold(HaproxyCluster cluster, ObjectNode out) throws IOException {
+  private static void measureHold(HaproxyCluster cluster, Check check, ObjectNode out)
+      throws IOException {
     long[] nanos = new long[RELOADS];
+    HaproxyProcess haproxy = cluster.haproxy(cluster.awaitHealthy());
     for (int i = 0; i < RELOADS; i++) {
-      HaproxyProcess haproxy = cluster.haproxy(cluster.awaitHealthy());
       haproxy.reload();
       long began = System.nanoTime();
       haproxy.awaitEndOfHold();
       nanos[i] = System.nanoTime() - began;
+      check.run(haproxy);
     }
     writeMedianAndMax(nanos, out);
   }
 
-  private static void execute(HaproxyProcess haproxy, String command) throws IOException {
-    String response = haproxy.command(command);
-    if (!response.isBlank()) {
-      throw new IOException("HAProxy rejected a command: " + response);
+  private static void execute(TestClusterMember member, String command) throws IOException {
+    String response = member.sendToClusterSocket(command).strip();
+    if (!response.isEmpty() && !response.equals("New server registered.")) {
+      throw new IOException(
+          "\"%s\" has failed on %s: %s"
+              .formatted(command.lines().findFirst().orElseThrow(), member.name(), response));
     }
   }
 

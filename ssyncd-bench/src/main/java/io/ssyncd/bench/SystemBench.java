@@ -149,7 +149,7 @@ public final class SystemBench {
                     .run(configuredRoundCount(3), addResultSection("haproxyActive"));
         case "haproxy-overrides" ->
             new OverridesBenchmark(directory, configuredWorkloadSizes("100000")[0])
-                .run(configuredRoundCount(9), addResultSection("haproxyOverrides"));
+                .run(configuredRoundCount(25), addResultSection("haproxyOverrides"));
         case "parser" -> ParserBenchmarkRunner.run(addResultSection("parser"));
         case "recent-sink" -> XtRecentWriteBenchmark.run(addResultSection("recentSink"));
         case "new-clients" ->
