@@ -234,6 +234,15 @@ final class ServerWriter implements Subjects {
       }
     } else if (!pass.isJudged(key, record) && record.occurrences().size() == 1) {
       Loaded loaded = backend.load(row, setting, isForAddress(record));
+      Applied earlier = pass.ledger.getEarlier(backend.scope, key);
+      if (entry == null
+          && earlier != null
+          && earlier.hasChangedHaproxy()
+          && earlier.changeId() != record.changeId()
+          && earlier.values().contains(setting.read(pass.socket, row))) {
+        // A server-state-file has passed on the override that this record replaces.
+        pass.ledger.put(earlier);
+      }
       String spareAddress = record.occurrences().get(0).anchor().key();
       if (!spareAddress.isEmpty() && !spareAddress.equals(row.address())) {
         // Enabling a placeholder would send clients nowhere.

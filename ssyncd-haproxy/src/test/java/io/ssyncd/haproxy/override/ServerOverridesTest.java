@@ -253,6 +253,23 @@ class ServerOverridesTest extends SocketFixture {
   }
 
   @Test
+  void aMissedReturnToTheFileAppliesAlthoughAStateFileHasKeptTheOverride() throws IOException {
+    Path state = write("state", "1\n");
+    String farm =
+        FARM + "  load-server-state-from-file global\nglobal\n  server-state-file " + state + "\n";
+    Balancer one = start(farm);
+    Balancer two = start(farm);
+    one.run("disable server shop/web1; set weight shop/web2 0");
+    two.stopDaemon();
+    one.send("enable server shop/web1; set weight shop/web2 1");
+    write("state", two.haproxy.command("show servers state"));
+    two.haproxy.reload();
+    two.startDaemon();
+    assertThat(servers(two.haproxy)).isEqualTo(servers(one.haproxy));
+    eventually(() -> assertThat(count(Kind.HAPROXY_SERVER)).isZero());
+  }
+
+  @Test
   void aServerThatArrivesWithARolloutGetsItsOverride() throws IOException {
     String next = FARM + "  server web3 127.0.0.13:80\n";
     Balancer one = start(next);
