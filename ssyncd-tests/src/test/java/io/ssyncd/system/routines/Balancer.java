@@ -3,6 +3,7 @@ package io.ssyncd.system.routines;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
+import io.ssyncd.testkit.TestClusterMember;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
@@ -35,24 +36,26 @@ final class Balancer {
   private static final int MIN_REQUESTS = 6;
   private static final int MAX_REQUESTS = 200;
 
+  private static final Path EXAMPLES = Path.of("../deploy/examples").toAbsolutePath();
   private static final Pattern VARIABLE = Pattern.compile("\\$[A-Z]+");
   private static final String NEW_VERSION = "New version created: ";
 
   private static final String CONFIG =
       """
       global
+        # HAProxy 3.5 otherwise enters an empty directory, and cannot reach the cache's socket.
+        chroot /
         server-state-file $STATE
-        lua-load-per-thread $LUA
+        lua-load-per-thread $EXAMPLES/ssyncd-wait.lua
+        $OVERRIDES
       resolvers dns
         nameserver only $DNS
         timeout resolve 200ms
         hold valid 200ms
       backend shop
-      backend markers
-        server lb1 $MARKER
-        server lb2 $MARKER
-        server lb3 $MARKER
-        http-request set-var(txn.marker) path,map_str($MARKERS)
+      backend barrier
+        server unused $UNUSED
+        http-request set-var(txn.unused) path,map_str($BARRIER)
       backend gpc0
         stick-table type ip size 10k expire 24h peers ssyncd store gpc0
       backend gpt0
@@ -101,12 +104,25 @@ final class Balancer {
     haproxy = new HaproxyProcess(directory, host);
     define("$WWW", directory.resolve("www.sock"));
     define("$CACHE", mountPoint.resolve("cache.sock"));
-    define("$MARKERS", mountPoint.resolve("markers.map"));
-    define("$MARKER", Sites.machine(0) + ":80");
-    define("$LUA", Path.of("../deploy/examples/ssyncd-wait.lua").toAbsolutePath());
+    define("$BARRIER", mountPoint.resolve("barrier.map"));
+    define("$UNUSED", Sites.machine(0) + ":80");
+    define("$EXAMPLES", EXAMPLES);
     define("$COUNTERS", "stick-table type ip size 100k expire 24h peers ssyncd store http_req_cnt");
     define("$HOLD", "");
-    write("$MARKERS", "lb1 1\nlb2 1\nlb3 1\n");
+    define("$OVERRIDES", "");
+    write("$BARRIER", "unused 1\n");
+  }
+
+  /** Adds the hold and the start script to the next configuration, as the guides do. */
+  void useDaemon(TestClusterMember daemon) {
+    define("$HOLD", "http-request lua.ssyncd-wait unless { var(proc.ssyncd_filled) -m found }");
+    define(
+        "$OVERRIDES",
+        "setenv SSYNCD_OVERRIDES %s\n  lua-load %s"
+            .formatted(
+                daemon.dataDirectory().resolve("haproxy"),
+                EXAMPLES.resolve("ssyncd-overrides.lua")));
+    define("$CLUSTER", daemon.controlSocket() + ".haproxy");
   }
 
   void define(String variable, Object value) {
@@ -142,9 +158,18 @@ final class Balancer {
         StandardCopyOption.ATOMIC_MOVE);
   }
 
-  /** Returns the response. That of {@code prepare} becomes {@code $VERSION} instead. */
+  /** Returns the response of HAProxy's own socket. */
   String send(String command) throws IOException {
-    String response = haproxy.command(expand(command)).strip();
+    return keepVersion(haproxy.command(expand(command)).strip());
+  }
+
+  /** Returns the response of the cluster socket. */
+  String sendToCluster(String command) throws IOException {
+    return keepVersion(exchange("$CLUSTER", expand(command) + "\n").strip());
+  }
+
+  /** The response to {@code prepare} becomes {@code $VERSION}, and then counts as empty. */
+  private String keepVersion(String response) {
     if (response.startsWith(NEW_VERSION)) {
       define("$VERSION", response.substring(NEW_VERSION.length()));
       return "";
@@ -190,12 +215,15 @@ final class Balancer {
 
   /** Returns the body of a successful response, or else the status. */
   String request(String path) throws IOException {
-    try (SocketChannel socket = SocketChannel.open(UnixDomainSocketAddress.of(expand("$WWW")))) {
-      socket.write(StandardCharsets.US_ASCII.encode("GET " + path + " HTTP/1.0\r\n\r\n"));
-      String response =
-          new String(Channels.newInputStream(socket).readAllBytes(), StandardCharsets.US_ASCII);
-      String status = response.isEmpty() ? "closed" : response.substring(9, 12);
-      return status.equals("200") ? response.substring(response.indexOf("\r\n\r\n") + 4) : status;
+    String response = exchange("$WWW", "GET " + path + " HTTP/1.0\r\n\r\n");
+    String status = response.isEmpty() ? "closed" : response.substring(9, 12);
+    return status.equals("200") ? response.substring(response.indexOf("\r\n\r\n") + 4) : status;
+  }
+
+  private String exchange(String path, String request) throws IOException {
+    try (SocketChannel socket = SocketChannel.open(UnixDomainSocketAddress.of(expand(path)))) {
+      socket.write(StandardCharsets.US_ASCII.encode(request));
+      return new String(Channels.newInputStream(socket).readAllBytes(), StandardCharsets.US_ASCII);
     }
   }
 

@@ -2,6 +2,7 @@ package io.ssyncd.system.routines;
 
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -13,8 +14,8 @@ final class ClientRoutines {
   private static final String DENY_LISTED = "http-request deny if { src -f $LIST }";
   private static final String DENY_MAPPED = "http-request deny if { src,map_ip($LIST) -m str ban }";
 
-  /** The guide's time for which a file must be unchanged before a missing line counts. */
-  private static final Duration FILE_AT_REST = Duration.ofSeconds(3);
+  /** The guide's four seconds for which a file must agree with an override, and room for load. */
+  private static final Duration FILE_AGREES = Duration.ofSeconds(6);
 
   private final Script script;
 
@@ -30,13 +31,13 @@ final class ClientRoutines {
     script.rules.add(DENY_LISTED);
     script.start();
     script.sendToEach("add acl $LIST " + first, "add acl $LIST " + second);
-    script.compareDurable();
+    script.compare();
     script.sendToEach("del acl $LIST " + first);
-    script.compareDurable();
+    script.compare();
     script.sendToEach("add acl $LIST " + first, "del acl $LIST " + second);
-    script.compareDurable();
+    script.compare();
     script.sendToEach("clear acl $LIST");
-    script.compareDurable();
+    script.compare();
   }
 
   /**
@@ -50,35 +51,38 @@ final class ClientRoutines {
     int lb = script.anyBalancer();
     for (String verb : List.of("add", "del", "add")) {
       script.send(lb, verb + " acl $LIST " + client);
-      script.compareAllWith(lb, Allowance.REACHES_ALL_BALANCERS);
+      script.compare();
     }
-    script.reloadAndCompareWithBefore();
+    script.reloadEach();
+    script.compare();
   }
 
   /**
    * CrowdSec's cs-haproxy-bouncer keeps its decisions in a map with an empty file, and enters them
-   * again in each new process. The admin socket stands in for its Lua calls. No decision expires
-   * during the reload, because the guide advises against selecting a map whose refill can omit
-   * entries.
+   * again in each new process. The admin socket stands in for its Lua calls. One decision expires
+   * during the reload.
    */
   void crowdSecMap() {
     String expiring = script.newClient();
     String escalating = script.newClient();
+    String omitted = script.newClient();
     script.rules.add(DENY_MAPPED);
     script.rules.add("http-request deny deny_status 401 if { src,map_ip($LIST) -m str captcha }");
     script.start();
     script.sendToEach(
-        "add map $LIST " + expiring + " ban", "add map $LIST " + escalating + " captcha");
-    script.compareDurable();
+        "add map $LIST " + expiring + " ban",
+        "add map $LIST " + escalating + " captcha",
+        "add map $LIST " + omitted + " ban");
+    script.compare();
     script.sendToEach("del map $LIST " + expiring, "set map $LIST " + escalating + " ban");
-    script.compareDurable();
+    script.compare();
     for (int lb : script.balancers) {
       script.reload(lb);
-      script.send(lb, "add map $LIST " + escalating + " ban");
+      script.sendInTurn(lb, "add map $LIST " + escalating + " ban");
     }
-    script.compareDurable();
+    script.compare();
     script.sendToEach("del map $LIST " + escalating);
-    script.compareDurable();
+    script.compare();
   }
 
   /** "prepare map" in HAProxy's management guide. A client of both versions must never get in. */
@@ -91,15 +95,16 @@ final class ClientRoutines {
     script.start();
     int lb = script.anyBalancer();
     for (String entry : List.of(added, dropped)) {
-      script.send(lb, "prepare map $LIST");
+      List<String> commands = new ArrayList<>(List.of("prepare map $LIST"));
       for (String line : script.pick(List.of(entry, steady), List.of(steady, entry))) {
-        script.send(lb, "add map @$VERSION $LIST " + line);
+        commands.add("add map @$VERSION $LIST " + line);
       }
-      script.send(lb, "commit map @$VERSION $LIST");
-      script.compareAllWith(lb, Allowance.REACHES_ALL_BALANCERS);
+      commands.add("commit map @$VERSION $LIST");
+      script.sendTogether(lb, commands);
+      script.compare();
     }
     script.reloadEach();
-    script.compareDurable();
+    script.compare();
   }
 
   /** The Data Plane API's force_sync changes the process, then the file. An upload undoes both. */
@@ -117,11 +122,11 @@ final class ClientRoutines {
     sendAndWrite("set map $LIST " + changed + " allow");
     script.list.remove(deleted + " ban");
     sendAndWrite("del map $LIST " + deleted);
-    letDaemonsSeeTheFile(FILE_AT_REST);
+    letDaemonsSeeTheFile();
     script.list.clear();
     script.list.addAll(original);
     script.deploy();
-    script.compareDurable();
+    script.compare();
   }
 
   /** "add acl" does not change the file, so operators do both. A template later drops the line. */
@@ -132,31 +137,30 @@ final class ClientRoutines {
     script.start();
     script.list.add(guest);
     sendAndWrite("add acl $LIST " + guest);
-    letDaemonsSeeTheFile(Duration.ZERO);
+    letDaemonsSeeTheFile();
     script.list.remove(guest);
     script.balancers.forEach(script::writeList);
     script.compare();
     script.reloadEach();
-    script.compareDurable();
+    script.compare();
   }
 
   /** Stands for the days until the next deployment, which outlast a daemon's downtime. */
-  private void letDaemonsSeeTheFile(Duration duration) {
+  private void letDaemonsSeeTheFile() {
     script.await(
         "time passes",
         round -> {
           round.awaitWholeCluster();
-          round.watchClients(duration);
-          round.compare();
+          round.watchClients(script.way == Way.CLUSTER_SOCKET ? FILE_AGREES : Duration.ZERO);
         });
   }
 
   private void sendAndWrite(String command) {
     for (int lb : script.balancers) {
-      script.send(lb, command);
+      script.sendInTurn(lb, command);
       script.writeList(lb);
     }
-    script.compareDurable();
+    script.compare();
   }
 
   /**
@@ -212,7 +216,7 @@ final class ClientRoutines {
     }
     int lb = script.anyBalancer();
     use(lb, onOne, Balancer.QUOTA);
-    script.compareAllWith(lb, Allowance.QUOTA_IS_SUMMED);
+    script.await("compare all with plain " + Sites.name(lb), round -> round.compareSummedWith(lb));
     script.sendToEach("clear table " + table);
     use(script.anyBalancer(), everywhere, 1);
     script.await("", round -> round.awaitWholeCluster());
@@ -234,7 +238,7 @@ final class ClientRoutines {
   private static void fill(Round round, int lb, String table, int entries) throws IOException {
     for (int batch = 0; batch < entries / 100; batch++) {
       String prefix = "set table " + table + " key 172.16." + batch + ".";
-      round.send(
+      round.sendToOwnSockets(
           lb,
           IntStream.range(0, 100)
               .mapToObj(i -> prefix + i + " data.http_req_cnt 1")

@@ -29,11 +29,15 @@ enum Disturbance {
         new Step(Kind.WAIT, Sites.name(lb) + ": " + this, round -> round.disturb(lb, this)));
   }
 
-  /** Reloads or kills an HAProxy after some of the checkpoints that permit it. */
+  /** Reloads or kills an HAProxy after some checkpoints. */
   static void insertNewProcesses(Script script) {
-    List<Integer> checkpoints = indexesOf(Kind.DURABLE_CHECKPOINT, script);
+    if (script.way == Way.OWN_SOCKETS || script.usesTables() || script.usesStateFile()) {
+      // Only overrides are meant to survive any new process.
+      return;
+    }
+    List<Integer> checkpoints = indexesOf(Kind.CHECKPOINT, script);
     for (int i = checkpoints.size() - 1; i >= 0; i--) {
-      if (script.random.nextInt(4) == 0) {
+      if (script.random.nextInt(3) == 0) {
         int lb = script.anyBalancer();
         boolean kill = script.random.nextInt(3) == 0;
         script.steps.add(

@@ -5,7 +5,6 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.NetworkNamespace;
-import io.ssyncd.testkit.UnpackedDistribution;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -42,12 +41,13 @@ import org.slf4j.LoggerFactory;
 /**
  * Runs the same scripts against three HAProxys without ssyncd and three with it, and compares what
  * each balancer's clients get. The plain site is the oracle, so the test has no model of ssyncd or
- * of an operator. A round consists of a {@link Routine}, a {@link Disturbance} and a value of
- * {@code haproxy.mode}. Apart from the {@link Allowance}s, it requires the following:
+ * of an operator. A round consists of a {@link Routine}, a {@link Way}, a {@link Disturbance} and a
+ * value of {@code haproxy.mode}. Apart from the {@link Allowance}s, it requires the following:
  *
  * <ul>
  *   <li>Every command succeeds on both sites.
- *   <li>At each checkpoint, the same machines serve and the same clients are denied.
+ *   <li>The same machines serve and the same clients are denied, as soon as a command's response
+ *       has arrived. Only stick tables have until the next checkpoint.
  *   <li>That stays so until the script's next change, and after its end.
  * </ul>
  *
@@ -55,13 +55,12 @@ import org.slf4j.LoggerFactory;
  *
  * <ul>
  *   <li>{@code ssyncd.rounds}: the number of rounds. Two passes over the routines run each of them
- *       in both modes.
+ *       in both ways, and four also in both modes.
  *   <li>{@code ssyncd.seed}: repeats the scripts, but not their timing or the choice of the leader.
  *   <li>{@code ssyncd.round}: runs only these rounds of the seed, such as 7 or 7,12.
  *   <li>{@code ssyncd.routines}: a regular expression. Rounds with other routines are left out.
  *   <li>{@code ssyncd.parallel}: with 2, both modes run side by side.
  *   <li>{@code ssyncd.keep-going}: if true, the run continues after a failure.
- *   <li>{@code ssyncd.release}: an earlier release to test instead of this build, such as 1.2.0.
  * </ul>
  */
 @Tag("haproxy")
@@ -81,17 +80,21 @@ class OperatorRoutinesTest {
       int pass = (number - 1) / deck.size();
       // The first results of Random are similar for consecutive seeds.
       Random random = new Random(new SplittableRandom(SEED * 100_003 + number).nextLong());
-      Script script = new Script(number, random);
+      Script script = new Script(number, Way.values()[(position + pass) % 2], random);
       Disturbance disturbance = script.pick(Disturbance.values());
       deck.get(position).writeTo(script);
       Disturbance.insertNewProcesses(script);
       disturbance.insertInto(script);
       return new Plan(
-          number, deck.get(position), disturbance, MODES.get((position + pass) % 2), script);
+          number,
+          deck.get(position),
+          disturbance,
+          MODES.get((position / 2 + pass / 2) % 2),
+          script);
     }
 
     String title() {
-      return "Round %d (%s, %s, %s)".formatted(number, routine, disturbance, mode);
+      return "Round %d (%s, %s, %s, %s)".formatted(number, routine, script.way, disturbance, mode);
     }
   }
 
@@ -121,7 +124,6 @@ class OperatorRoutinesTest {
     log.info("The seed is {}. The logs are in {}.", SEED, dir);
     List<Plan> plans = selectPlans();
     assertThat(plans).as("the selected rounds").isNotEmpty();
-    UnpackedDistribution release = UnpackedDistribution.selectedRelease();
     List<Callable<Boolean>> tasks = new ArrayList<>();
     for (String mode : MODES) {
       Queue<Plan> queue = new ArrayDeque<>(plans);
@@ -129,7 +131,7 @@ class OperatorRoutinesTest {
       tasks.add(
           () -> {
             if (hasNext(queue)) {
-              runOnNewSites(queue, release);
+              runOnNewSites(queue);
             }
             return true;
           });
@@ -145,7 +147,7 @@ class OperatorRoutinesTest {
     }
     for (Allowance each : Allowance.values()) {
       log.info(
-          "Total: {} uses of {} ({}, \"{}\")",
+          "Total: {} rounds needed {} ({}, \"{}\")",
           uses.getOrDefault(each, 0),
           each,
           each.guide,
@@ -175,11 +177,11 @@ class OperatorRoutinesTest {
   }
 
   /** Rounds share the daemons, because starting them takes as long as a round. */
-  private void runOnNewSites(Queue<Plan> queue, UnpackedDistribution release) throws Exception {
+  private void runOnNewSites(Queue<Plan> queue) throws Exception {
     Path logs = dir.resolve(queue.element().mode());
     Deque<AutoCloseable> resources = new ArrayDeque<>();
     try {
-      Sites sites = new Sites(logs, queue.element().mode(), release, resources);
+      Sites sites = new Sites(logs, queue.element().mode(), resources);
       while (hasNext(queue)) {
         run(queue.remove(), sites, logs);
       }
@@ -191,7 +193,7 @@ class OperatorRoutinesTest {
   }
 
   private void run(Plan plan, Sites sites, Path logs) throws Exception {
-    Round round = new Round(sites, plan.script(), each -> uses.merge(each, 1, Integer::sum));
+    Round round = new Round(sites, plan.script());
     LocalTime start = LocalTime.now(ZoneId.systemDefault()).truncatedTo(ChronoUnit.MILLIS);
     try {
       round.run();
@@ -209,6 +211,7 @@ class OperatorRoutinesTest {
           logs.resolve("status-" + plan.number()),
           sites.daemons.describeMemberStatusesAndLogTails());
     }
+    round.used.forEach(each -> uses.merge(each, 1, Integer::sum));
     round.cleanUp();
   }
 }

@@ -16,17 +16,20 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import java.util.concurrent.Callable;
-import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
+import org.awaitility.core.ConditionFactory;
 
 /** Runs one script on both sites, step by step, and fails at the first forbidden difference. */
 final class Round {
-  /** The sites must be equal after this many exchanges of markers, each of which takes a poll. */
-  private static final int MAX_EXCHANGES = 6;
-
-  /** Markers say nothing about stick tables, so those have a time limit, with room for load. */
+  /** The time for stick tables to become equal, with room for load. */
   private static final Duration TABLE_TIMEOUT = Duration.ofSeconds(30);
+
+  /** The guide's half second for a DNS slot, with room for load. */
+  private static final Duration SLOT_TIMEOUT = Duration.ofSeconds(3);
+
+  /** Covers ssyncd's comparison of the overrides with HAProxy, which must write nothing. */
+  private static final Duration FINAL_WATCH = Duration.ofSeconds(2);
 
   /** Covers two periodic reads of small tables, either of which could restore a cleared entry. */
   static final Duration PERIODIC_READS = Duration.ofSeconds(5);
@@ -35,39 +38,59 @@ final class Round {
       Pattern.compile(
           "|New server registered\\.|Server deleted\\.|(IP changed|no need to change).*");
 
+  /** The responses that an election explains. */
+  private static final Pattern REFUSED =
+      Pattern.compile("ssyncd: .*refused, because this member has no quorum");
+
+  private static final Pattern REFUSED_OR_UNKNOWN =
+      Pattern.compile("ssyncd: .*(is unknown|has no quorum)");
+
+  /** The commands whose repetition would change the result. */
+  private static final Pattern UNREPEATABLE = Pattern.compile("(add|del|commit) .*");
+
+  /** Changes nothing that clients use. Each kind of override has its own writer. */
+  private static final List<String> BARRIER =
+      List.of("enable server barrier/unused", "set map $BARRIER unused 1");
+
+  private static final int NO_BALANCER = -1;
+
   interface BalancerAction {
     void run(Balancer balancer) throws IOException;
   }
 
   private final Sites sites;
   private final Script script;
-  private final Consumer<Allowance> onAllowance;
+
+  /** The allowances that this round has needed. */
+  final Set<Allowance> used = EnumSet.noneOf(Allowance.class);
+
   private final List<String> history = new ArrayList<>();
   private final long startNanos = System.nanoTime();
 
   /** What each plain balancer's clients got after the last step. */
   private List<Set<String>> plain = List.of();
 
-  /** What each balancer's clients had to get at the last checkpoint. */
-  private List<Set<String>> expected = List.of();
-
-  /** The last checkpoint's samples, and all samples of the plain site since. */
+  /** The plain site's samples since the last time that all balancers had to match it. */
   private final Set<Set<String>> recent = new HashSet<>();
 
-  private final Set<String> recentCommands = new HashSet<>();
+  /** The balancers whose files have changed since their last reload. */
+  private final Set<Integer> edited = new HashSet<>();
+
   private List<String> dnsAddresses = List.of();
   private boolean started;
-  private boolean sawChangeInTransit;
+  private boolean wasDisturbed;
   private Disturbance disturbance = Disturbance.NONE;
   private int victim;
+
+  /** The victim, from its disturbance until it is known to have caught up. */
+  private int lagging = NO_BALANCER;
 
   /** The disturbance that was in force at any time since the last checkpoint. */
   private Disturbance recentDisturbance = Disturbance.NONE;
 
-  Round(Sites sites, Script script, Consumer<Allowance> onAllowance) {
+  Round(Sites sites, Script script) {
     this.sites = sites;
     this.script = script;
-    this.onAllowance = onAllowance;
   }
 
   void run() throws Exception {
@@ -81,21 +104,14 @@ final class Round {
       }
     }
     note("the sites must stay as they are");
-    for (int i = 0; i < 2; i++) {
-      sites.sendMarkers(ALL);
-      poll(
-          "the markers",
-          () -> {
-            requireExpected(ALL);
-            return sites.haveMarkersArrived(ALL);
-          });
-    }
-    requireExpected(ALL);
+    awaitWholeCluster();
+    compare();
+    watchClients(FINAL_WATCH);
   }
 
   /** Prepares the sites for the next round, also after a failure. */
   void cleanUp() throws IOException, InterruptedException {
-    repair();
+    awaitWholeCluster();
     sites.resetOverrides();
   }
 
@@ -108,7 +124,8 @@ final class Round {
         String.format(Locale.ROOT, "%5.1f s  %s", (System.nanoTime() - startNanos) / 1e9, event));
   }
 
-  void start(String backend, String rules, String servers, String list) throws IOException {
+  void start(String backend, String rules, String servers, String list)
+      throws IOException, InterruptedException {
     for (int lb : ALL) {
       for (Balancer balancer : sites.pair(lb)) {
         balancer.beginRound(backend);
@@ -124,6 +141,7 @@ final class Round {
       balancer.haproxy.awaitExitOfReplacedWorker();
     }
     started = true;
+    awaitBarrier();
     awaitDns();
     samplePlainSite();
     assertThat(plain.toString()).as("the plain site's responses").doesNotContain(" 503");
@@ -136,20 +154,110 @@ final class Round {
     }
   }
 
+  void edit(int lb, BalancerAction action) throws IOException {
+    edited.add(lb);
+    onBoth(lb, action);
+  }
+
   void send(int lb, String command) throws IOException {
+    if (script.way == Way.OWN_SOCKETS) {
+      sendToOwnSockets(lb, command);
+    } else {
+      sendToClusterSocket(lb == lagging ? (lb + 1) % ALL.size() : lb, command);
+    }
+    samplePlainSite();
+    checkClients();
+  }
+
+  void sendToOwnSockets(int lb, String command) throws IOException {
+    sendToPlainSite(lb, command);
+    requireSuccess(sites.replicated.get(lb).send(command));
+  }
+
+  private void sendToClusterSocket(int lb, String command) throws IOException {
+    for (int each : ALL) {
+      sendToPlainSite(each, command);
+    }
+    Pattern retried = REFUSED_OR_UNKNOWN;
+    if (UNREPEATABLE.matcher(command).matches()) {
+      if (wasDisturbed) {
+        // This command outlasts the election instead.
+        var unused = sendWithRetries(lb, BARRIER.get(0), REFUSED_OR_UNKNOWN);
+      }
+      retried = REFUSED;
+    }
+    String response = sendWithRetries(lb, command, retried);
+    requireSuccess(
+        lagging == NO_BALANCER
+            ? response
+            : response
+                .replaceFirst("(?m)^ssyncd: .*" + name(lagging) + " has not (applied|run) .*", "")
+                .strip());
+  }
+
+  private String sendWithRetries(int lb, String command, Pattern retried) {
+    return polling("a quorum on " + name(lb))
+        .until(
+            () -> sites.replicated.get(lb).sendToCluster(command),
+            response -> !wasDisturbed || !retried.matcher(response).find());
+  }
+
+  private void sendToPlainSite(int lb, String command) throws IOException {
     assertThat(sites.plain.get(lb).send(command)).as("the plain site's response").matches(SUCCESS);
-    String response = sites.replicated.get(lb).send(command);
-    boolean repeated = !recentCommands.add(command);
-    if (repeated && command.matches("del (acl|map) .*") && response.equals("Key not found.")) {
-      onAllowance.accept(Allowance.ALREADY_DELETED);
-    } else if (!SUCCESS.matcher(response).matches()) {
+  }
+
+  private static void requireSuccess(String response) {
+    if (!SUCCESS.matcher(response).matches()) {
       throw new AssertionError("The command failed only with ssyncd: " + response);
     }
   }
 
-  void reload(int lb) throws IOException {
-    onBoth(lb, Balancer::reload);
+  /** Does not wait for the end of the hold, so that the next command can race with the daemon. */
+  void reload(int lb) throws IOException, InterruptedException {
+    sites.replicated.get(lb).reload();
+    onNewProcess(lb);
+  }
+
+  /** Follows a checkpoint. Even the new process's first clients must notice nothing. */
+  void replaceProcess(int lb, boolean kill) throws IOException, InterruptedException {
+    if (lb == lagging) {
+      // The guide lists what a new process lacks without a daemon, above all before HAProxy 2.8.
+      awaitWholeCluster();
+    }
+    note(name(lb) + (kill ? ": kill and start HAProxy" : ": reload"));
+    Balancer balancer = sites.replicated.get(lb);
+    if (kill) {
+      balancer.haproxy.close();
+      balancer.haproxy.start();
+    } else {
+      balancer.reload();
+    }
+    onNewProcess(lb);
+    samplePlainSite();
+    checkClients();
+  }
+
+  /**
+   * Lets the plain site follow a new process. A routine's edits replace all its earlier commands,
+   * so the plain site may then forget those.
+   */
+  private void onNewProcess(int lb) throws IOException, InterruptedException {
+    if (edited.remove(lb) || script.way == Way.OWN_SOCKETS) {
+      sites.plain.get(lb).reload();
+      awaitDns();
+      return;
+    }
+    used.add(Allowance.SURVIVES_RELOAD);
     awaitDns();
+    if (script.usesDnsSlots()) {
+      if (lb == lagging) {
+        awaitWholeCluster();
+      }
+      if (!differences(List.of(lb), plain).isEmpty()) {
+        used.add(Allowance.SLOT_FOLLOWS_DNS);
+        awaitEqual(List.of(lb), plain, SLOT_TIMEOUT);
+      }
+    }
   }
 
   void publishInDns(List<String> addresses) throws IOException {
@@ -179,6 +287,8 @@ final class Round {
     disturbance = kind;
     recentDisturbance = kind;
     victim = lb;
+    lagging = lb;
+    wasDisturbed = true;
     switch (kind) {
       case STOP_DAEMON -> sites.daemon(lb).stop();
       case KILL_DAEMON -> sites.daemon(lb).kill();
@@ -201,55 +311,29 @@ final class Round {
 
   void awaitWholeCluster() throws IOException, InterruptedException {
     repair();
-    exchangeMarkers();
-    sites.daemons.awaitLeader();
+    if (lagging != NO_BALANCER) {
+      awaitBarrier();
+      lagging = NO_BALANCER;
+    }
   }
 
-  /** Follows a checkpoint. Even the new process's first clients must notice nothing. */
-  void replaceProcess(int lb, boolean kill) throws IOException, InterruptedException {
-    if (!connectedBalancers().contains(lb)) {
-      awaitWholeCluster();
+  /** Returns once all daemons have applied the log. A response names each one that has not. */
+  private void awaitBarrier() {
+    Balancer connected = sites.replicated.get((victim + 1) % ALL.size());
+    for (String command : BARRIER) {
+      polling("all balancers to apply a command")
+          .until(() -> connected.sendToCluster(command), String::isEmpty);
     }
-    note(name(lb) + (kill ? ": kill and start HAProxy" : ": reload") + ", only with ssyncd");
-    Balancer balancer = sites.replicated.get(lb);
-    if (kill) {
-      balancer.haproxy.close();
-      balancer.haproxy.start();
-    } else {
-      balancer.reload();
-    }
-    // On a busy host, the hold's time limit could release the clients too early.
-    balancer.haproxy.awaitEndOfHold();
-    requireExpected(ALL);
-    onAllowance.accept(Allowance.SURVIVES_RELOAD);
   }
 
-  void compare() throws IOException {
+  void compare() throws IOException, InterruptedException {
     checkpoint(plain);
   }
 
-  /** Compares the balancers that a script has finished, while it has yet to visit the others. */
-  void compareOnly(List<Integer> balancers) throws IOException {
-    expected = plain;
-    awaitExpected(balancers);
-  }
-
-  void compareAllWith(int lb, Allowance allowance) throws IOException, InterruptedException {
+  void compareSummedWith(int lb) throws IOException, InterruptedException {
     repair();
     checkpoint(Collections.nCopies(ALL.size(), plain.get(lb)));
-    countIfDifferent(allowance);
-  }
-
-  void reloadAndCompareWithBefore() throws IOException, InterruptedException {
-    awaitWholeCluster();
-    for (int lb : ALL) {
-      reload(lb);
-      sites.replicated.get(lb).haproxy.awaitEndOfHold();
-      requireExpected(ALL);
-    }
-    samplePlainSite();
-    checkpoint(expected);
-    countIfDifferent(Allowance.SURVIVES_RELOAD);
+    used.add(Allowance.QUOTA_IS_SUMMED);
   }
 
   void awaitStoredBan(String flag, String client) {
@@ -263,80 +347,115 @@ final class Round {
   /** Follows an unban on every balancer, which must hold until no daemon could restore the ban. */
   void awaitUnban(String flag, List<String> clients, String command)
       throws IOException, InterruptedException {
-    if (recentDisturbance != Disturbance.NONE) {
-      awaitWholeCluster();
+    boolean ownSockets = script.way == Way.OWN_SOCKETS;
+    awaitWholeCluster();
+    if (ownSockets && recentDisturbance != Disturbance.NONE) {
       watchClients(PERIODIC_READS);
       if (sites.storesBan(victim, flag, clients)) {
         note("repeat the unban");
-        onAllowance.accept(Allowance.BAN_RESTORED_IN_DOUBT);
+        used.add(Allowance.BAN_RESTORED_IN_DOUBT);
         for (int lb : script.balancers) {
           send(lb, command);
         }
       }
+    } else if (recentDisturbance != Disturbance.NONE) {
+      awaitEqual(List.of(victim), plain, TABLE_TIMEOUT);
     }
-    expected = plain;
-    List<Integer> serving = sites.servingBalancers();
-    Set<Allowance> used = EnumSet.noneOf(Allowance.class);
+    List<Integer> strict = ownSockets ? sites.servingBalancers() : ALL;
     for (int lb : ALL) {
       poll(
           "the unban in the replica of " + name(lb),
           () -> {
-            boolean anyDiffers = !differences(ALL).isEmpty();
-            requireExpected(serving);
+            boolean anyDiffers = !differences(ALL, plain).isEmpty();
+            awaitEqual(strict, plain, Duration.ZERO);
             if (anyDiffers) {
               used.add(Allowance.STANDBY_RESTORES_BAN);
             }
             return !sites.storesBan(lb, flag, clients);
           });
     }
-    used.forEach(onAllowance);
   }
 
-  private void countIfDifferent(Allowance allowance) {
-    if (!expected.equals(plain)) {
-      onAllowance.accept(allowance);
+  private void checkpoint(List<Set<String>> expected) throws IOException, InterruptedException {
+    if (disturbance == Disturbance.NONE) {
+      awaitWholeCluster();
     }
-  }
-
-  private void checkpoint(List<Set<String>> samples) throws IOException {
-    expected = samples;
-    awaitExpected(ALL);
-    if (sawChangeInTransit) {
-      onAllowance.accept(Allowance.CHANGE_IN_TRANSIT);
+    checkClients();
+    List<Integer> current = ALL.stream().filter(lb -> !missesCommands(lb)).toList();
+    if (script.usesTables()) {
+      awaitEqual(current, expected, TABLE_TIMEOUT);
     }
-    sawChangeInTransit = false;
-    recentCommands.clear();
     recentDisturbance = disturbance;
-    recent.clear();
+    if (current.equals(ALL)) {
+      recent.clear();
+    }
     recent.addAll(expected);
   }
 
-  private void awaitExpected(List<Integer> balancers) throws IOException {
-    boolean usesTables = script.rules.stream().anyMatch(rule -> rule.contains("table_"));
-    long deadline = System.nanoTime() + (usesTables ? TABLE_TIMEOUT.toNanos() : 0);
-    for (int exchanges = 1; ; exchanges++) {
-      exchangeMarkers();
-      String differences = differences(balancers);
-      if (differences.isEmpty()) {
-        return;
+  private boolean missesCommands(int lb) {
+    return script.way == Way.CLUSTER_SOCKET && lb == lagging;
+  }
+
+  private List<Integer> connectedBalancers() {
+    return ALL.stream().filter(lb -> lb != lagging).toList();
+  }
+
+  void watchClients(Duration duration) {
+    long end = System.nanoTime() + duration.toNanos();
+    poll(
+        "the end of a pause",
+        () -> {
+          checkClients();
+          return System.nanoTime() - end > 0;
+        });
+  }
+
+  /** Requires at once what the plain site's clients get, unless an allowance applies. */
+  private void checkClients() throws IOException {
+    for (int lb : ALL) {
+      Set<String> actual = sample(lb);
+      if (actual.equals(plain.get(lb))) {
+        continue;
       }
-      if (exchanges >= MAX_EXCHANGES && System.nanoTime() - deadline > 0) {
-        throw new AssertionError("The sites differ at a checkpoint." + differences);
+      if (!(missesCommands(lb) || script.usesTables()) || !isRecent(actual)) {
+        throw new AssertionError("The sites differ." + describe(lb, plain.get(lb), actual));
       }
+      used.add(missesCommands(lb) ? Allowance.APPLIES_ON_RETURN : Allowance.ENTRY_IN_TRANSIT);
     }
   }
 
-  private void requireExpected(List<Integer> balancers) throws IOException {
-    String differences = differences(balancers);
-    if (!differences.isEmpty()) {
-      throw new AssertionError("The sites were equal, and differ again." + differences);
-    }
+  /**
+   * Returns whether the plain site has recently given each response, and omitted each other one.
+   */
+  private boolean isRecent(Set<String> actual) {
+    Set<String> sometimes = new HashSet<>();
+    recent.forEach(sometimes::addAll);
+    Set<String> always = new HashSet<>(sometimes);
+    recent.forEach(always::retainAll);
+    return sometimes.containsAll(actual) && actual.containsAll(always);
   }
 
-  private String differences(List<Integer> balancers) throws IOException {
+  private void awaitEqual(List<Integer> balancers, List<Set<String>> expected, Duration timeout) {
+    long deadline = System.nanoTime() + timeout.toNanos();
+    poll(
+        "equal responses",
+        () -> {
+          String differences = differences(balancers, expected);
+          if (!differences.isEmpty() && System.nanoTime() - deadline > 0) {
+            throw new AssertionError("The sites still differ." + differences);
+          }
+          if (script.usesTables()) {
+            checkClients();
+          }
+          return differences.isEmpty();
+        });
+  }
+
+  private String differences(List<Integer> balancers, List<Set<String>> expected)
+      throws IOException {
     StringBuilder text = new StringBuilder();
     for (int lb : balancers) {
-      Set<String> actual = sites.replicated.get(lb).sample(script.paths);
+      Set<String> actual = sample(lb);
       if (!actual.equals(expected.get(lb))) {
         text.append(describe(lb, expected.get(lb), actual));
       }
@@ -352,46 +471,13 @@ final class Round {
             actual.stream().filter(each -> !wanted.contains(each)).toList());
   }
 
-  private List<Integer> connectedBalancers() {
-    return ALL.stream().filter(lb -> disturbance == Disturbance.NONE || lb != victim).toList();
-  }
-
-  private void exchangeMarkers() throws IOException {
-    List<Integer> connected = connectedBalancers();
-    sites.sendMarkers(connected);
-    poll(
-        "the markers",
-        () -> {
-          requireRecentResponses();
-          return sites.haveMarkersArrived(connected);
-        });
-  }
-
-  void watchClients(Duration duration) {
-    long end = System.nanoTime() + duration.toNanos();
-    poll(
-        "the end of a pause",
-        () -> {
-          requireRecentResponses();
-          return System.nanoTime() - end > 0;
-        });
-  }
-
-  /** Applies {@link Allowance#CHANGE_IN_TRANSIT}, so that even a brief outage fails the round. */
-  private void requireRecentResponses() throws IOException {
-    Set<String> sometimes = new HashSet<>();
-    recent.forEach(sometimes::addAll);
-    Set<String> always = new HashSet<>(sometimes);
-    recent.forEach(always::retainAll);
-    for (int lb : ALL) {
-      Set<String> actual = sites.replicated.get(lb).sample(script.paths);
-      if (!sometimes.containsAll(actual) || !actual.containsAll(always)) {
-        throw new AssertionError(
-            "No plain balancer has responded like this since the last checkpoint."
-                + describe(lb, plain.get(lb), actual));
-      }
-      sawChangeInTransit |= !actual.equals(plain.get(lb));
+  private Set<String> sample(int lb) throws IOException {
+    Balancer balancer = sites.replicated.get(lb);
+    if (lb != lagging) {
+      // On a busy host, the hold's time limit could release the clients too early.
+      balancer.haproxy.awaitEndOfHold();
     }
+    return balancer.sample(script.paths);
   }
 
   private void samplePlainSite() throws IOException {
@@ -404,12 +490,15 @@ final class Round {
   }
 
   private static void poll(String subject, Callable<Boolean> condition) {
-    Awaitility.await(subject)
+    polling(subject).until(condition);
+  }
+
+  private static ConditionFactory polling(String subject) {
+    return Awaitility.await(subject)
         .atMost(DaemonCluster.TIMEOUT)
         .pollInSameThread()
         .dontCatchUncaughtExceptions()
         .pollDelay(Duration.ZERO)
-        .pollInterval(Duration.ofMillis(100))
-        .until(condition);
+        .pollInterval(Duration.ofMillis(100));
   }
 }

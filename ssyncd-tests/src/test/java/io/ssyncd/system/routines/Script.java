@@ -22,12 +22,12 @@ final class Script {
   enum Kind {
     CHANGE,
     WAIT,
-    /** A checkpoint after which a new HAProxy process must make no difference to clients. */
-    DURABLE_CHECKPOINT
+    CHECKPOINT
   }
 
   record Step(Kind kind, String text, Action action) {}
 
+  final Way way;
   final Random random;
   final List<Step> steps = new ArrayList<>();
 
@@ -48,12 +48,18 @@ final class Script {
 
   private final int number;
   private final int pausePercent;
+
+  /** The balancer whose turn it is to use the cluster socket in {@link #sendInTurn}. */
+  private final int sender;
+
   private int machines;
 
-  Script(int number, Random random) {
+  Script(int number, Way way, Random random) {
+    this.way = way;
     this.number = number;
     this.random = random;
-    pausePercent = pick(0, 25, 60);
+    pausePercent = pick(0, 10, 40);
+    sender = anyBalancer();
     Collections.shuffle(balancers, random);
   }
 
@@ -64,6 +70,18 @@ final class Script {
 
   int anyBalancer() {
     return pick(0, 1, 2);
+  }
+
+  boolean usesTables() {
+    return rules.stream().anyMatch(rule -> rule.contains("table_"));
+  }
+
+  boolean usesDnsSlots() {
+    return servers.values().stream().anyMatch(line -> line.matches("server-template.*resolvers.*"));
+  }
+
+  boolean usesStateFile() {
+    return servers.containsValue(ServerRoutines.LOAD_STATE);
   }
 
   String newMachine() {
@@ -98,7 +116,7 @@ final class Script {
     start("app");
   }
 
-  /** Sends commands to one balancer, each on its own connection. */
+  /** Sends commands to one balancer's socket of this script's way, each on its own connection. */
   void send(int lb, String... commands) {
     for (String command : commands) {
       change(lb, command, round -> round.send(lb, command));
@@ -106,8 +124,28 @@ final class Script {
     }
   }
 
+  /** Sends commands that must reach the same socket, so no disturbance begins between them. */
+  void sendTogether(int lb, List<String> commands) {
+    change(
+        lb,
+        String.join(", ", commands),
+        round -> {
+          for (String command : commands) {
+            round.send(lb, command);
+          }
+        });
+  }
+
+  /** Sends commands that are meant for all balancers. */
   void sendToEach(String... commands) {
-    balancers.forEach(lb -> send(lb, commands));
+    (way == Way.OWN_SOCKETS ? balancers : List.of(anyBalancer())).forEach(lb -> send(lb, commands));
+  }
+
+  /** Like {@link #sendToEach}, for a caller that visits the balancers itself. */
+  void sendInTurn(int lb, String... commands) {
+    if (way == Way.OWN_SOCKETS || lb == sender) {
+      send(lb, commands);
+    }
   }
 
   void writeConfig(int lb) {
@@ -116,13 +154,13 @@ final class Script {
     change(
         lb,
         "write " + servers.values(),
-        round -> round.onBoth(lb, each -> each.configure(frontend, backend)));
+        round -> round.edit(lb, each -> each.configure(frontend, backend)));
   }
 
   void writeList(int lb) {
     String entries = lines(list);
     change(
-        lb, "write $LIST " + list, round -> round.onBoth(lb, each -> each.write("$LIST", entries)));
+        lb, "write $LIST " + list, round -> round.edit(lb, each -> each.write("$LIST", entries)));
   }
 
   void reload(int lb) {
@@ -149,21 +187,7 @@ final class Script {
 
   /** Requires that each balancer responds as its plain counterpart does. */
   void compare() {
-    await("compare", Round::compare);
-  }
-
-  /** Like {@link #compare}, when all changes so far are either replicated kinds or in the files. */
-  void compareDurable() {
-    steps.add(new Step(Kind.DURABLE_CHECKPOINT, "compare", Round::compare));
-  }
-
-  void compareAllWith(int lb, Allowance allowance) {
-    await("compare all with plain " + Sites.name(lb), round -> round.compareAllWith(lb, allowance));
-  }
-
-  /** Reloads both sites with unchanged files, which makes the plain site forget its changes. */
-  void reloadAndCompareWithBefore() {
-    await("reload all, and compare with the last checkpoint", Round::reloadAndCompareWithBefore);
+    steps.add(new Step(Kind.CHECKPOINT, "compare", Round::compare));
   }
 
   void change(int lb, String text, Action action) {
@@ -174,15 +198,12 @@ final class Script {
     steps.add(new Step(Kind.WAIT, text, action));
   }
 
-  /** A pause stands for an SSH login or a script's sleep. Some are longer than ssyncd's poll. */
+  /** A pause stands for an SSH login or a script's sleep. */
   private void mayPause() {
     if (random.nextInt(100) < pausePercent) {
-      pause(pick(150, 350, 700));
+      Duration pause = Duration.ofMillis(pick(100, 500));
+      await("", round -> round.watchClients(pause));
     }
-  }
-
-  void pause(int millis) {
-    await("", round -> round.watchClients(Duration.ofMillis(millis)));
   }
 
   private static String lines(Collection<String> lines) {

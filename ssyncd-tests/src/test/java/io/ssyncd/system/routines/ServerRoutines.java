@@ -10,6 +10,8 @@ import java.util.stream.Stream;
 
 /** The routines that change which machines serve. */
 final class ServerRoutines {
+  static final String LOAD_STATE = "load-server-state-from-file global";
+
   private final Script script;
 
   /** The servers' first addresses, by name. */
@@ -42,9 +44,9 @@ final class ServerRoutines {
     for (String server : startFarm()) {
       script.sendToEach(state(server, "drain"));
       script.sendToEach("disable server $APP/" + server);
-      script.compareDurable();
+      script.compare();
       script.sendToEach("enable server $APP/" + server, state(server, "ready"));
-      script.compareDurable();
+      script.compare();
     }
   }
 
@@ -53,9 +55,9 @@ final class ServerRoutines {
     for (String server : startFarm()) {
       int lb = script.anyBalancer();
       script.send(lb, "disable server $APP/" + server);
-      script.compareAllWith(lb, Allowance.REACHES_ALL_BALANCERS);
+      script.compare();
       script.send(lb, "enable server $APP/" + server);
-      script.compareAllWith(lb, Allowance.REACHES_ALL_BALANCERS);
+      script.compare();
     }
   }
 
@@ -65,14 +67,14 @@ final class ServerRoutines {
     script.putServer("canary", canary + 0);
     String old = startFarm().get(0);
     script.sendToEach("set weight $APP/canary 1");
-    script.compareDurable();
+    script.compare();
     script.sendToEach("set weight $APP/" + old + " 0");
-    script.compareDurable();
+    script.compare();
     script.sendToEach("set weight $APP/" + old + " 100%");
     for (int weight : List.of(1, 0)) {
       script.putServer("canary", canary + weight);
       script.deploy();
-      script.compareDurable();
+      script.compare();
     }
   }
 
@@ -81,30 +83,22 @@ final class ServerRoutines {
     String server = startFarm().get(0);
     script.sendToEach(state(server, script.pick("maint", "drain")));
     script.compare();
-    script.reloadAndCompareWithBefore();
+    script.reloadEach();
+    script.compare();
     script.sendToEach(state(server, "ready"));
-    script.compareDurable();
+    script.compare();
   }
 
   /** "add server" and "del server" in HAProxy's Runtime API reference. */
   void replaceServerByServer(boolean newAddress) {
     boolean newName = newAddress && script.random.nextInt(3) == 0;
     boolean commandByCommand = script.random.nextInt(3) == 0;
-    // A slow script lets ssyncd poll after every command, so it sees each intermediate state.
-    boolean slow = script.random.nextInt(3) > 0;
-    for (String server : startFarm().subList(0, slow ? 1 : 2)) {
+    for (String server : startFarm()) {
       String[] commands = replacement(server, newName, newAddress);
       if (commandByCommand) {
         Stream.of(commands).forEach(script::sendToEach);
       } else {
-        for (int lb : script.balancers) {
-          for (String command : commands) {
-            script.send(lb, command);
-            if (slow) {
-              script.pause(700);
-            }
-          }
-        }
+        script.sendToEach(commands);
       }
       script.compare();
     }
@@ -118,8 +112,7 @@ final class ServerRoutines {
     List<String[]> replacements =
         addresses.keySet().stream().map(name -> replacement(name, newName, newAddress)).toList();
     for (int lb : script.balancers) {
-      replacements.forEach(commands -> script.send(lb, commands));
-      script.await("compare " + Sites.name(lb), round -> round.compareOnly(List.of(lb)));
+      replacements.forEach(commands -> script.sendInTurn(lb, commands));
     }
     script.compare();
   }
@@ -177,16 +170,16 @@ final class ServerRoutines {
       script.sendToEach(
           script.pick(
               state(server, "maint"), state(server, "drain"), "set weight $APP/" + server + " 0"));
-      script.compareDurable();
+      script.compare();
       script.putServer(server, script.newMachine() + ":80");
       script.deploy();
-      script.compareDurable();
+      script.compare();
     }
   }
 
   /** The example of "load-server-state-from-file" in HAProxy's configuration manual. */
   void serverStateFile() {
-    script.servers.put("", "load-server-state-from-file global");
+    script.servers.put("", LOAD_STATE);
     String server = startFarm().get(0);
     String weight = "set weight $APP/" + server;
     for (String command :
@@ -201,7 +194,7 @@ final class ServerRoutines {
             lb,
             "save the servers' state",
             round ->
-                round.onBoth(
+                round.edit(
                     lb, each -> each.write("$STATE", each.send("show servers state $APP") + "\n")));
         script.reload(lb);
       }
@@ -218,25 +211,30 @@ final class ServerRoutines {
         "server-template web 3 app.test:80 resolvers dns resolve-prefer ipv4 init-addr none");
     script.publishInDns(patched, steady, script.newMachine());
     script.start();
-    for (int lb : script.balancers) {
-      script.change(
-          lb,
-          "find the $SLOT of " + patched,
-          round ->
-              round.onBoth(
-                  lb,
-                  each ->
-                      each.define(
-                          "$SLOT", Objects.requireNonNull(each.serversByAddress().get(patched)))));
-    }
+    findSlotOf(patched);
     script.sendToEach(state("$SLOT", script.pick("maint", "drain")));
     script.compare();
     script.publishInDns(script.newMachine(), steady, patched);
     script.compare();
+    findSlotOf(patched);
     script.sendToEach(state("$SLOT", "ready"));
     script.compare();
     script.reloadEach();
     script.compare();
+  }
+
+  private void findSlotOf(String address) {
+    script.await(
+        "find the $SLOT of " + address,
+        round -> {
+          for (int lb : Sites.ALL) {
+            round.onBoth(
+                lb,
+                each ->
+                    each.define(
+                        "$SLOT", Objects.requireNonNull(each.serversByAddress().get(address))));
+          }
+        });
   }
 
   /** The manual's "Server IP address resolution using DNS": a rebuilt machine keeps its name. */
@@ -265,7 +263,7 @@ final class ServerRoutines {
       } else {
         script.reload(lb);
       }
-      script.compareDurable();
+      script.compare();
     }
   }
 
@@ -293,8 +291,8 @@ final class ServerRoutines {
   private void writeAndSend(String... commands) {
     for (int lb : script.balancers) {
       script.writeConfig(lb);
-      script.send(lb, commands);
+      script.sendInTurn(lb, commands);
     }
-    script.compareDurable();
+    script.compare();
   }
 }

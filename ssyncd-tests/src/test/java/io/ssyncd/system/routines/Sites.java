@@ -4,7 +4,6 @@ import static io.ssyncd.testkit.ControlSocketClient.newRequest;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.ssyncd.testkit.BalancerNetwork;
 import io.ssyncd.testkit.ClusterSpec;
 import io.ssyncd.testkit.ControlSocketClient;
@@ -13,7 +12,6 @@ import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.Host;
 import io.ssyncd.testkit.NetworkNamespace;
 import io.ssyncd.testkit.TestClusterMember;
-import io.ssyncd.testkit.UnpackedDistribution;
 import io.ssyncd.testkit.differential.NameServer;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,7 +20,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
-import java.util.regex.Pattern;
 
 /**
  * Three balancers with ssyncd and three without, and the machines and the DNS server that they
@@ -38,14 +35,13 @@ final class Sites {
 
   private final BalancerNetwork network;
   private final String mode;
-  private int marker = 1;
 
   /**
    * Starts all processes.
    *
    * @param resources receives what the caller must close from first to last, even after a failure
    */
-  Sites(Path dir, String mode, UnpackedDistribution release, Deque<AutoCloseable> resources)
+  Sites(Path dir, String mode, Deque<AutoCloseable> resources)
       throws IOException, InterruptedException {
     this.mode = mode;
     network = BalancerNetwork.createWithBalancers(7);
@@ -79,7 +75,6 @@ final class Sites {
       balancer.define("$DNS", farmHost.address() + ":" + nameServer.port());
       balancer.define("$NEAREST", machine(60 + i % 3));
       balancer.beginRound("app");
-      balancer.configure("", "");
     }
 
     ClusterSpec spec =
@@ -87,19 +82,19 @@ final class Sites {
             .onHosts(replicated.stream().map(balancer -> balancer.host).toList())
             .electionTimeout(Duration.ofSeconds(2))
             .addConfigLine("haproxy.mode = " + mode)
-            .addConfigLine("haproxy.server-states = [\"*\"]")
             .addConfigLine("haproxy.per-host-addresses = [\"nearest*\"]")
-            .addConfigLine("haproxy.maps = [\"" + mountPoint + "/*\"]")
             .addConfigLine("haproxy.summed-tables = [small, large]");
     for (int lb : ALL) {
-      Balancer balancer = replicated.get(lb);
-      balancer.define(
-          "$HOLD", "http-request lua.ssyncd-wait unless { var(proc.ssyncd_filled) -m found }");
-      spec.addMemberConfigLine(name(lb), balancer.haproxy.start().ssyncdSection());
+      spec.addMemberConfigLine(name(lb), replicated.get(lb).haproxy.ssyncdSection());
     }
     daemons = spec.build();
     resources.push(daemons);
-    daemons.members().forEach(member -> member.setInstalledDistribution(release));
+    for (int lb : ALL) {
+      Balancer balancer = replicated.get(lb);
+      balancer.useDaemon(daemon(lb));
+      balancer.configure("", "");
+      balancer.haproxy.start();
+    }
     daemons.start().awaitLeader();
     replicated.forEach(balancer -> balancer.haproxy.awaitEndOfHold());
   }
@@ -136,31 +131,6 @@ final class Sites {
     }
   }
 
-  /**
-   * Changes a weight and a map entry that no client uses. Their arrival shows that the daemons have
-   * polled and replicated, however busy the host is.
-   */
-  void sendMarkers(List<Integer> balancers) throws IOException {
-    marker = marker % 250 + 2;
-    for (int lb : balancers) {
-      // A reload returns just as ssyncd restores these keys, and HAProxy has no conditional write.
-      replicated.get(lb).haproxy.awaitEndOfHold();
-      String command = "set map $MARKERS %1$s %2$s; set server markers/%1$s weight %2$s";
-      assertThat(replicated.get(lb).send(command.formatted(name(lb), marker))).isEmpty();
-    }
-  }
-
-  boolean haveMarkersArrived(List<Integer> balancers) throws IOException {
-    Pattern current = Pattern.compile("(?m) lb\\d (" + marker + "$|\\S+ \\d+ 0 " + marker + " )");
-    for (int lb : balancers) {
-      String output = replicated.get(lb).send("show map $MARKERS; show servers state markers");
-      if (current.matcher(output).results().count() < 2L * balancers.size()) {
-        return false;
-      }
-    }
-    return true;
-  }
-
   List<Integer> servingBalancers() {
     return mode.equals("active-active")
         ? ALL
@@ -183,13 +153,10 @@ final class Sites {
                     && item.contains(flag + "=1"));
   }
 
-  /** The guide asks for this before a backend or a file is removed. */
   void resetOverrides() throws IOException {
-    execute(newRequest("overrides-reset").put("all", true));
-  }
-
-  private void execute(ObjectNode request) throws IOException {
-    ControlSocketClient.Reply reply = daemons.awaitLeader().sendRequest(request);
-    assertThat(reply.exitCode()).as("%s: %s", request, reply).isZero();
+    ControlSocketClient.Reply reply =
+        daemons.awaitLeader().sendRequest(newRequest("overrides-reset").put("all", true));
+    // The exit code is 1 if there were no overrides.
+    assertThat(reply.exitCode()).as("overrides reset: %s", reply).isIn(0, 1);
   }
 }
