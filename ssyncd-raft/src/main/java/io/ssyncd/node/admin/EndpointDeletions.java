@@ -29,6 +29,7 @@ public final class EndpointDeletions implements PeerEndpoints.Deletions {
     } catch (ExecutionException | TimeoutException e) {
       throw new LogUnavailableException("The clear command was not confirmed: " + e, e);
     }
+    commands.purges().awaitClears();
   }
 
   @Override

@@ -176,6 +176,17 @@ public final class PurgeCoordinator {
     return await(counts, findZeroedTables(keys), new TreeMap<>(), end, /* onDisk= */ false);
   }
 
+  /** Waits until the reachable balancers have executed the clears that this member has applied. */
+  void awaitClears() throws InterruptedException {
+    var unused =
+        await(
+            new TreeMap<>(),
+            List.of(),
+            new TreeMap<>(),
+            table.lastDeletionIndex(),
+            /* onDisk= */ false);
+  }
+
   private void requireNoRestore() throws LogUnavailableException {
     if (table.restoring().isPresent()) {
       throw new LogUnavailableException(

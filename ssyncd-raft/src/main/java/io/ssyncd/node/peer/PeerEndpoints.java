@@ -43,7 +43,9 @@ public interface PeerEndpoints {
     return false;
   }
 
-  /** Deletes records as an operator's command does. Both methods block. */
+  /**
+   * Deletes records as an operator's command does. Both methods wait for the reachable balancers.
+   */
   interface Deletions {
     /** Deletes all records of a table. */
     void clear(Scope scope) throws LogUnavailableException, InterruptedException;
