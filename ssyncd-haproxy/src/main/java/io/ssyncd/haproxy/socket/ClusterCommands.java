@@ -154,11 +154,21 @@ public final class ClusterCommands {
     if (type != CommandType.TABLE && type != CommandType.MOMENTARY) {
       return "its release does not know the command";
     }
-    try (AdminSocket socket = haproxy.open()) {
-      socket.expectLargeCommands(TIMEOUT);
-      CliCommand local =
-          type == CommandType.TABLE ? command : ServerChanges.withLocalName(socket, command);
-      return socket.call(local.encode()).strip().replaceFirst("\\.$", "");
+    try {
+      TableChanges.Commit commit = unused -> true;
+      String response;
+      try (AdminSocket socket = haproxy.open()) {
+        socket.expectLargeCommands(TIMEOUT);
+        if (type == CommandType.TABLE) {
+          commit = tables.prepareRelayed(socket, command);
+          response = socket.call(command.encode());
+        } else {
+          response = socket.call(ServerChanges.withLocalName(socket, command).encode());
+        }
+      }
+      return response.isBlank() && peers.hasQuorum() && !commit.run(peers)
+          ? "the outcome of its commit is unknown"
+          : response.strip().replaceFirst("\\.$", "");
     } catch (IOException | RefusedCommandException e) {
       return "its HAProxy is not usable (" + e.getMessage() + ")";
     } catch (InterruptedException closing) {

@@ -63,10 +63,7 @@ final class TableChanges {
   /** Call before the command, while HAProxy still has the entries that its filter selects. */
   Commit prepare(AdminSocket socket, CliCommand command)
       throws IOException, InterruptedException, RefusedCommandException {
-    String name = command.word(2);
-    if (name.indexOf('/') > 0 && name.startsWith(socket.findConnectedSection().name() + "/")) {
-      name = name.substring(name.indexOf('/'));
-    }
+    String name = tableName(socket, command);
     LocalTables tables = link.tables();
     if (tables == null) {
       throw new RefusedCommandException("ssyncd is not connected to HAProxy's peers section");
@@ -86,17 +83,36 @@ final class TableChanges {
     } else if (command.word(3).isEmpty()) {
       return delete(deletions -> deletions.clear(table));
     }
-    // A filter can select other keys on each balancer, and their shares are not in the log.
     List<String> clients =
-        command.word(3).equals("key")
-            ? List.of(command.word(4))
-            : summed ? List.of() : listKeys(socket, command);
+        command.word(3).equals("key") ? List.of(command.word(4)) : listKeys(socket, command);
     List<SessionKey> keys = new ArrayList<>();
     for (String client : clients) {
       Bytes bytes = Bytes.of(client.getBytes(StandardCharsets.ISO_8859_1));
       ClientKeys.inTable(bytes, table, layout).ifPresent(keys::add);
     }
     return keys.isEmpty() ? peers -> true : delete(deletions -> deletions.delete(keys));
+  }
+
+  /**
+   * Like {@link #prepare}, for another balancer's command. A filter on a summed table sees only the
+   * local share, so each balancer commits the keys that it selects. The sender commits the rest.
+   */
+  Commit prepareRelayed(AdminSocket socket, CliCommand command)
+      throws IOException, InterruptedException, RefusedCommandException {
+    return command.word(3).startsWith("data.")
+            && link.tables() != null
+            && config.isSummed(tableName(socket, command))
+        ? prepare(socket, command)
+        : peers -> true;
+  }
+
+  /** The peers protocol omits the section's name from a table that is declared in it. */
+  private static String tableName(AdminSocket socket, CliCommand command)
+      throws IOException, InterruptedException {
+    String name = command.word(2);
+    return name.indexOf('/') > 0 && name.startsWith(socket.findConnectedSection().name() + "/")
+        ? name.substring(name.indexOf('/'))
+        : name;
   }
 
   private static List<String> listKeys(AdminSocket socket, CliCommand clear)
