@@ -43,10 +43,7 @@ class AdminSocketDefaultTest {
   @Timeout(240)
   void findsEachSocketAndKeepsReplicatingWithoutOne() throws Exception {
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
-    ClusterSpec spec =
-        ClusterSpec.inDirectory(dir)
-            .setMemberNames("lb1", "lb2")
-            .addConfigLine("haproxy.server-states = [shop]");
+    ClusterSpec spec = ClusterSpec.inDirectory(dir).setMemberNames("lb1", "lb2");
     String sections = HaproxyProcess.stickyBackend(HaproxyProcess.DEFAULT_TABLE, "a", "b");
     try (HaproxyCluster cluster = new HaproxyCluster(spec, sections)) {
       for (TestClusterMember member : cluster.daemons().members()) {
@@ -58,18 +55,18 @@ class AdminSocketDefaultTest {
       HaproxyProcess serving = cluster.haproxy(leader);
       HaproxyProcess idle = cluster.haproxy(standby);
 
-      serving.command("set server shop/a weight 7");
-      Awaitility.await()
-          .atMost(DaemonCluster.TIMEOUT)
-          .until(() -> idle.command("get weight shop/a").startsWith("7 "));
+      ClusterSocketClient.awaitReady(leader);
+      ClusterSocketClient.apply(leader, "set server shop/a weight 7");
+      assertThat(idle.command("get weight shop/a")).startsWith("7 ");
       for (HaproxyProcess haproxy : cluster.proxies()) {
         assertThat(haproxy.command("get var proc.ssyncd_filled")).contains("value=<1>");
       }
       // A member that cannot restore a remaining override would hand over its leadership.
       leader.runCtl("overrides", "reset", "--all", "--yes").assertSuccess();
-      for (TestClusterMember member : cluster.daemons().members()) {
-        edit(member.configFile(), "states = \\[shop]", "states = []");
-        member.runCtl("reload").assertSuccess();
+      for (HaproxyProcess haproxy : cluster.proxies()) {
+        Awaitility.await()
+            .atMost(DaemonCluster.TIMEOUT)
+            .until(() -> haproxy.command("get weight shop/a").startsWith("1 "));
       }
 
       setLevel(idle, "operator");

@@ -40,13 +40,13 @@ class MixedActiveActiveTest {
   void eitherReleaseLeadsUnbansSumsAndDeployments() throws Exception {
     assumeTrue(HaproxyProcess.isInstalled(), "HAProxy is not installed");
     UnpackedDistribution old = UnpackedDistribution.release("1.3.0");
-    String settings =
-        "haproxy { mode = active-active, summed-tables = [rates], server-states = [shop] }";
+    String settings = "haproxy { mode = active-active, summed-tables = [rates] }";
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .setMemberNames("lb1", "lb2")
             .useProductionElectionTimeout()
             .addMemberConfigLine("lb1", settings)
+            .addMemberConfigLine("lb1", "haproxy.server-states = [shop]")
             .addMemberConfigLine("lb2", settings);
     try (HaproxyCluster cluster = new HaproxyCluster(spec, SECTIONS)) {
       cluster.daemons().member("lb1").setInstalledDistribution(old);
@@ -70,7 +70,11 @@ class MixedActiveActiveTest {
         cluster.daemons().awaitRecordCount("haproxy", "bans", 0);
 
         String state = i == 0 ? "drain" : "ready";
-        other.command("set server shop/a state " + state);
+        String command = "set server shop/a state " + state;
+        assertThat(ClusterSocketClient.send(cluster.daemons().member("lb2"), command))
+            .contains("refused", "release 2.0.0");
+        // As the upgrade page says, the old release's own socket still reaches all balancers.
+        cluster.proxies().get(0).command(command);
         leader.runCtl("overrides", "wait", "shop/a", "--state", state).assertSuccess();
       }
     }

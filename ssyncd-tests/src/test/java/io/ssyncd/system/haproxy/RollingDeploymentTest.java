@@ -1,5 +1,6 @@
 package io.ssyncd.system.haproxy;
 
+import static io.ssyncd.system.haproxy.ClusterSocketClient.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -121,8 +122,7 @@ class RollingDeploymentTest {
     servers.add(new WebServer("web2", "127.0.0.3"));
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir).electionTimeout(Duration.ofSeconds(3)).markAsWitness("lb3");
-    spec.addConfigLine("haproxy.server-states = [shop, pool]")
-        .addMemberConfigLine("lb3", new HaproxyProcess(dir.resolve("unused")).ssyncdSection());
+    spec.addMemberConfigLine("lb3", new HaproxyProcess(dir.resolve("unused")).ssyncdSection());
     cluster = new HaproxyCluster(spec, sections(""));
     lb1 = cluster.daemons().member("lb1");
     lb2 = cluster.daemons().member("lb2");
@@ -132,6 +132,7 @@ class RollingDeploymentTest {
     second.start();
     cluster.daemons().start();
     cluster.proxies().forEach(HaproxyProcess::awaitEndOfHold);
+    List.of(lb1, lb2).forEach(ClusterSocketClient::awaitReady);
   }
 
   private String sections(String more) {
@@ -241,7 +242,7 @@ class RollingDeploymentTest {
         .findFirst()
         .orElseThrow()
         .replaceAll("(?m)^    ", "")
-        .replace("/run/haproxy/admin.sock", first.adminSocket().toString());
+        .replace("/run/ssyncd/haproxy.sock", ClusterSocketClient.pathOf(lb1).toString());
   }
 
   private static void writeScript(Path file, String command) throws IOException {
@@ -258,7 +259,7 @@ class RollingDeploymentTest {
         .atMost(DaemonCluster.TIMEOUT)
         .until(() -> second.command("show stat").contains("shop,web1,1,1,1,"));
     assertPending("shop/web1", "lb2: ready, 1 session, 1 queued");
-    first.command("set server shop/web1 state drain");
+    apply(lb1, "set server shop/web1 state drain");
     assertThat(run("shop/web1").assertSuccess().stdout())
         .contains("lb1: drain, 0 sessions", "lb2: drain, 1 session")
         .doesNotContain("lb3");
@@ -296,7 +297,8 @@ class RollingDeploymentTest {
     run("shop/web1").assertSuccess();
     assertPending("shop/web1 --idle", progress);
     // The old process does not delay a server that it has no connection to.
-    first.command("set server shop/web2 state maint");
+    ClusterSocketClient.awaitReady(lb1);
+    apply(lb1, "set server shop/web2 state maint");
     run("shop/web2 --idle").assertSuccess();
     assertThat(waiting.isAlive()).isTrue();
 
@@ -307,7 +309,7 @@ class RollingDeploymentTest {
     }
 
     servers.get(1).healthy = false;
-    first.command("set server shop/web2 state ready");
+    apply(lb1, "set server shop/web2 state ready");
     assertPending("shop/web2 --state ready --skip lb2", "lb1: ready but ");
     servers.get(1).healthy = true;
     run("shop/web2 --state ready").assertSuccess();
@@ -333,7 +335,7 @@ class RollingDeploymentTest {
     second.configure(sections(backends.formatted("127.0.0.5", "127.0.0.4"))).reload();
     cluster.proxies().forEach(HaproxyProcess::awaitEndOfHold);
 
-    first.command("set server pool/slot1 state drain; set server shop/web1 state drain");
+    apply(lb1, "set server pool/slot1 state drain; set server shop/web1 state drain");
     for (String target : List.of("pool/slot1", "pool/127.0.0.4:80")) {
       assertThat(run(target + " --idle").assertSuccess().stdout())
           .contains("lb1: drain as slot1", "lb2: drain as slot2");
@@ -373,15 +375,16 @@ class RollingDeploymentTest {
   void namesTheBalancersThatItCannotAsk() throws IOException {
     TestClusterMember witness = cluster.daemons().member("lb3");
     assertThat(witness.runCtl("overrides", "wait", "shop/web1").exitCode()).isEqualTo(78);
-    first.command("set server shop/web1 state maint");
+    apply(lb1, "set server shop/web1 state maint");
     run("shop/web1").assertSuccess();
 
     second.close();
     assertPending("shop/web1", "lb2: HAProxy cannot be read");
     second.start();
-    lb2.replaceInConfigFile("[shop, pool]", "[]");
+    run("shop/web1").assertSuccess();
+    lb2.replaceInConfigFile("haproxy { enabled = true", "haproxy { enabled = false");
     lb2.runCtl("reload").assertSuccess();
-    assertPending("shop/web1", "lb2: its daemon is starting, or lacks haproxy.server-states");
+    assertPending("shop/web1", "lb2: its daemon is starting, or does not replicate");
 
     lb2.suspend();
     witness.kill();

@@ -60,9 +60,7 @@ class TableNamesTest {
       member = cluster.daemons().member("lb1");
       Files.writeString(
           member.configFile(),
-          "\n"
-              + "ssyncd.haproxy { tables = [shop, /bans], summed-tables = [/rates],"
-              + " server-states = [shop] }\n",
+          "\nssyncd.haproxy { tables = [shop, /bans], summed-tables = [/rates] }\n",
           StandardOpenOption.APPEND);
       cluster.start();
       HaproxyProcess haproxy = cluster.haproxy(member);

@@ -20,6 +20,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
@@ -55,11 +56,10 @@ class WorkedExamplesGuideTest {
       Pattern.compile("(?m)^\\| (lb[^|]+) \\| `(.+?)` \\| ([^|]+) \\|");
 
   private static final Pattern SOCKET_COMMAND =
-      Pattern.compile("echo '(.*)' \\| socat - /run/haproxy/admin.sock");
+      Pattern.compile("echo '(.*)' \\| socat - /run/(haproxy/admin|ssyncd/haproxy).sock");
 
   @TempDir Path dir;
   private HaproxyCluster cluster;
-  private int markers;
 
   @BeforeAll
   static void requireHaproxy() {
@@ -97,7 +97,7 @@ class WorkedExamplesGuideTest {
   void overrideFollowsItsFile() throws Exception {
     Files.createFile(dir.resolve("blocked.acl"));
     start(
-        block(RUNTIME, "haproxy.maps"),
+        "",
         """
         backend unused
           stick-table type ip size 1 expire 1m peers ssyncd
@@ -121,7 +121,9 @@ class WorkedExamplesGuideTest {
           run(name, command);
         }
       }
-      awaitPolls();
+      if (command.contains(">>")) {
+        awaitAgreement();
+      }
       for (String name : BALANCERS) {
         assertThat(request(name, CLIENT))
             .as("%s after %s", name, step.group())
@@ -170,21 +172,15 @@ class WorkedExamplesGuideTest {
     awaitHealthy();
   }
 
-  /** Replicates two changes from each balancer, so that each daemon completes a new poll. */
-  private void awaitPolls() throws IOException {
-    for (int round = 0; round < 2; round++) {
-      for (HaproxyProcess haproxy : cluster.proxies()) {
-        // Each change has its own key, because quick changes to one key can settle either way.
-        String marker = "198.51.100." + ++markers;
-        String command = "add acl " + dir.resolve("blocked.acl") + " " + marker;
-        assertThat(haproxy.command(command)).isBlank();
-        await().untilAsserted(() -> assertResponses(marker, 403));
-      }
-    }
+  /** The guide promises a time, so this lets the time pass and checks that the block holds. */
+  private void awaitAgreement() {
+    await().during(Duration.ofSeconds(6)).untilAsserted(() -> assertResponses(CLIENT, 403));
   }
 
   private void start(String settings, String sections) throws IOException {
-    Files.copy(Path.of("../deploy/examples/ssyncd-wait.lua"), dir.resolve("ssyncd-wait.lua"));
+    for (String script : List.of("ssyncd-wait.lua", "ssyncd-overrides.lua")) {
+      Files.copy(Path.of("../deploy/examples", script), dir.resolve(script));
+    }
     ClusterSpec spec =
         ClusterSpec.inDirectory(dir)
             .setMemberNames("lb1", "lb2", "w1")
@@ -200,8 +196,12 @@ class WorkedExamplesGuideTest {
             + replace(sections, "bind :80", "bind $DIR/www.sock accept-proxy")
             + "backend shop\n  http-request return status 200\n";
     cluster = new HaproxyCluster(spec, relocate(config));
-    for (HaproxyProcess haproxy : cluster.proxies()) {
-      haproxy.start();
+    for (String name : BALANCERS) {
+      String script =
+          "global\n  setenv SSYNCD_OVERRIDES %s/haproxy\n%s"
+              .formatted(
+                  cluster.daemons().member(name).dataDirectory(), block(RUNTIME, "lua-load "));
+      haproxy(name).configure(relocate(script + config)).start();
     }
     cluster.daemons().start();
     awaitHealthy();
@@ -238,7 +238,13 @@ class WorkedExamplesGuideTest {
     String command = relocate(line.strip());
     Matcher socket = SOCKET_COMMAND.matcher(command);
     if (socket.matches()) {
-      assertThat(haproxy(name).command(socket.group(1))).isBlank();
+      TestClusterMember member = cluster.daemons().member(name);
+      if (socket.group(2).startsWith("ssyncd")) {
+        ClusterSocketClient.awaitReady(member);
+        ClusterSocketClient.apply(member, socket.group(1));
+      } else {
+        assertThat(haproxy(name).command(socket.group(1))).isBlank();
+      }
     } else if (command.equals("systemctl reload haproxy")) {
       haproxy(name).reload();
       haproxy(name).awaitEndOfHold();
