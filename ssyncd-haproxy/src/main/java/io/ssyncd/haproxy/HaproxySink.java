@@ -277,6 +277,7 @@ final class HaproxySink implements NonBlockingSink, HaproxyLink.Listener {
       if (keys == null || full) {
         haproxy.awaitEndOfRead();
         tables.onFullWriteStarted();
+        haproxy.resetClearedCounters(order.table());
         monitor.forgetEntriesWithoutId();
       } else if (!order.scopes().isEmpty()) {
         // The keys may be newer than the order. The node keeps the other tables' last reports.

@@ -8,10 +8,12 @@ import io.ssyncd.haproxy.table.HaproxyConfig;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
+import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Collections;
 import java.util.Deque;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
@@ -33,6 +35,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SummedTables {
   private static final long TRACKED_WARNING_MS = 60_000;
+  private static final int KEYS_PER_PAUSE = 1024;
 
   /** After a longer interruption, the new process may not be the old one's direct successor. */
   public static final long MAX_RELOAD_GAP_MS = 4000;
@@ -49,6 +52,9 @@ public final class SummedTables {
 
   /** When HAProxy last changed each table of sums itself. */
   private final Map<Scope, Long> trackedMs = new ConcurrentHashMap<>();
+
+  /** The time of each table's clear that {@link #withdrawClearedEntries} has completed. */
+  private final Map<Scope, Long> handledClearMs = new HashMap<>();
 
   /** The lowest {@linkplain CounterStore mark} of this connection. */
   private final int firstRead;
@@ -345,6 +351,43 @@ public final class SummedTables {
     } else {
       to.replace(table, null, sum, nowMs);
     }
+  }
+
+  /** Lets the connection send what is encoded. It may release the connection's lock. */
+  public interface Pause {
+    void run() throws IOException, InterruptedException;
+  }
+
+  /**
+   * Zeroes and withdraws this balancer's entries that were last used before a clear. HAProxy still
+   * has them if the daemon was down at that time. Call after a full read.
+   */
+  public void withdrawClearedEntries(Scope scope, long clearedMs, PeerEncoder to, Pause pause)
+      throws IOException, InterruptedException {
+    TableDefinition table = counted.get(scope);
+    CounterShare share = ownShare(scope);
+    if (table == null || share == null || handledClearMs.getOrDefault(scope, 0L) >= clearedMs) {
+      return;
+    }
+    Iterator<OpaqueKey> keys;
+    synchronized (store) {
+      keys = share.keys();
+    }
+    for (int steps = 1; keys.hasNext(); steps++) {
+      synchronized (store) {
+        OpaqueKey key = keys.next();
+        StickEntry entry = share.get(key);
+        if (entry != null && entry.usedMs() <= clearedMs) {
+          to.blank(table, key);
+          store.withdraw(share, key);
+          exchange.onOwnRemoval(key);
+        }
+      }
+      if (!to.hasSpace() || steps % KEYS_PER_PAUSE == 0) {
+        pause.run();
+      }
+    }
+    handledClearMs.put(scope, clearedMs);
   }
 
   /** Zeroes a key's count and sum, and returns whether any balancer had counted it. */

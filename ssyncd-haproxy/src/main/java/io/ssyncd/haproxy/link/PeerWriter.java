@@ -6,10 +6,12 @@ import io.ssyncd.haproxy.reconcile.Action;
 import io.ssyncd.haproxy.table.LocalEntry;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
+import io.ssyncd.table.TableView;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.List;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -185,6 +187,25 @@ public final class PeerWriter implements AutoCloseable {
     boolean counted = tables().summed().reset(key, session.encoder);
     await(session.encoder::hasSpace);
     return counted;
+  }
+
+  /** Zeroes the counts that a clear of a summed table has missed on this balancer. */
+  public void resetClearedCounters(TableView state) throws IOException, InterruptedException {
+    for (Scope scope : tables().summed().scopes()) {
+      OptionalLong clearedMs = state.clearedOrPurgedAtMs(scope);
+      if (clearedMs.isPresent()) {
+        tables()
+            .summed()
+            .withdrawClearedEntries(
+                scope,
+                clearedMs.getAsLong(),
+                session.encoder,
+                () -> {
+                  yieldToLink();
+                  await(session.encoder::hasSpace);
+                });
+      }
+    }
   }
 
   /** Lets the link handle live updates and heartbeats. Call every few milliseconds. */
