@@ -188,7 +188,8 @@ final class OverrideWorker {
                 ready.forEach(each -> each.respond(findObjection(pass, each)));
                 return tick ? writer.compare(pass, TICK) : TICK;
               });
-      if (tick || !status.complete() || !status.connected()) {
+      // No tick follows the end of the last override.
+      if (tick || !status.complete() || !status.connected() || !writer.isInUse()) {
         publish(null);
       }
       // The tick updates the warnings, so that a series of commands does not pay for that.

@@ -237,6 +237,16 @@ class ServerOverridesTest extends SocketFixture {
   }
 
   @Test
+  void theWarningsEndWithTheLastOverride() throws IOException {
+    Balancer one = start(FARM);
+    one.run("set weight shop/web1 7");
+    one.haproxy.command("set weight shop/web1 9");
+    eventually(() -> assertThat(one.warnings()).contains("contradict"));
+    resetAll();
+    eventually(() -> assertThat(one.warnings()).doesNotContain("contradict"));
+  }
+
+  @Test
   void filesEndAnOverrideOnEachBalancerThatLoadsThem() throws IOException {
     Balancer one = start(FARM);
     Balancer two = start(FARM);
