@@ -80,7 +80,8 @@ class OperatorRoutinesTest {
       int pass = (number - 1) / deck.size();
       // The first results of Random are similar for consecutive seeds.
       Random random = new Random(new SplittableRandom(SEED * 100_003 + number).nextLong());
-      Script script = new Script(number, Way.values()[(position + pass) % 2], random);
+      Way way = (position + pass) % 2 == 0 ? Way.OWN_SOCKETS : Way.CLUSTER_SOCKET;
+      Script script = new Script(number, way, random);
       Disturbance disturbance = script.pick(Disturbance.values());
       deck.get(position).writeTo(script);
       Disturbance.insertNewProcesses(script);
