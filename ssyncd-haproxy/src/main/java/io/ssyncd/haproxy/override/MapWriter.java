@@ -242,7 +242,7 @@ final class MapWriter implements Subjects {
         return false;
       }
     }
-    long size = map.basis(pass).size() + pass.ledger.entriesOf(map.scope).size();
+    long size = (long) map.basis(pass).size() + pass.ledger.entriesOf(map.scope).size();
     if ((requests.size() > 2 && requests.size() * size > MapWrite.MAX_SCANNED_ENTRIES)
         || !additions.keySet().stream().allMatch(commands::canAdd)) {
       return false;
