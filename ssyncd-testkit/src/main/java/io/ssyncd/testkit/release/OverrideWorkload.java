@@ -38,7 +38,7 @@ public final class OverrideWorkload implements Workload {
   private static final String POLL_SETTINGS =
       "haproxy { server-states = [spare], maps = [\"%s/*\"] }".formatted(DIRECTORY);
 
-  private static final String NO_POLL_SETTINGS = "# This release has the cluster socket.";
+  private static final String NO_POLL_SETTINGS = "haproxy {} # No polling";
   private static final String REFUSAL = "ssyncd: The command is refused";
 
   /** Each member changes the server that has its name. No client uses this backend. */
