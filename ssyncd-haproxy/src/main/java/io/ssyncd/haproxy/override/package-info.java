@@ -1,8 +1,8 @@
 /**
  * Stores the results of commands to the cluster socket as overrides, and applies them on every
  * balancer. This package is internal; see docs/internals/design/overrides.md. Text from HAProxy is
- * ISO-8859-1, so that each character is one byte. The contents of maps and private keys appear in no
- * message.
+ * ISO-8859-1, so that each character is one byte. The contents of maps and private keys appear in
+ * no message.
  *
  * <p><b>A balancer writes each change once into each HAProxy process.</b> It never writes because
  * HAProxy differs from an override, so whatever uses HAProxy's own socket is left alone.
