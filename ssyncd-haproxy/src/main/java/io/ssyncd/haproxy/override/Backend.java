@@ -136,7 +136,7 @@ final class Backend {
         .orElse(null);
   }
 
-  /** Call when a server is created or deleted, because its settings then start anew. */
+  /** Call when a server is created or deleted, because that resets its settings. */
   void forgetSettings(String server) {
     for (ServerSetting setting : ServerSetting.values()) {
       Optional.ofNullable(entry(server, setting.word)).ifPresent(pass.ledger::remove);
