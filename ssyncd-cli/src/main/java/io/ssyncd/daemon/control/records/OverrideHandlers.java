@@ -19,7 +19,6 @@ import io.ssyncd.haproxy.override.OverrideEndpoint;
 import io.ssyncd.log.LogUnavailableException;
 import io.ssyncd.node.NodeStatus;
 import io.ssyncd.node.SyncNode;
-import io.ssyncd.session.Kind;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionKey;
 import io.ssyncd.session.SessionRecord;
@@ -140,11 +139,12 @@ public final class OverrideHandlers {
         key ->
             key.kind().hasSecretContents()
                 ? term.matchesKeyOrAlias(key)
-                : text.equals(
-                    redactor
-                        .keyToJson(key)
-                        .path(key.kind() == Kind.HAPROXY_SERVER ? "setting" : "key")
-                        .asText()));
+                : text.equals(settingOrKey(redactor.keyToJson(key))));
+  }
+
+  /** The key of a server's override also has the server's name, which belongs to the target. */
+  private static String settingOrKey(ObjectNode identity) {
+    return identity.path(identity.has("setting") ? "setting" : "key").asText();
   }
 
   /** A target is a backend, a file or BACKEND/SERVER. */
