@@ -81,8 +81,8 @@ final class OverrideFindings {
                   current.stream()
                       .limit(MAX_COMMANDS)
                       .map(OverrideFindings::resetCommand)
-                      .collect(Collectors.joining("; ")),
-                  current.size() > MAX_COMMANDS ? "; and so on." : "."),
+                      .collect(Collectors.joining(", ")),
+                  current.size() > MAX_COMMANDS ? ", and so on." : "."),
           Readiness.READY);
     }
   }
@@ -154,6 +154,6 @@ final class OverrideFindings {
                   + KeyName.of(OverrideRecord.recordKey(entry.scope(), entry.key()));
           default -> scope;
         };
-    return "ssyncdctl overrides reset " + arguments;
+    return "\"ssyncdctl overrides reset " + arguments + "\"";
   }
 }

@@ -314,7 +314,7 @@ class ClusterSocketSiteTest {
     ExitCodeAndOutput status = lb2.runCtl("status");
     assertThat(status.exitCode()).isEqualTo(1);
     Matcher advice =
-        Pattern.compile("run ssyncdctl (overrides reset .*?)\\. ")
+        Pattern.compile("run \"ssyncdctl (overrides reset .*?)\"")
             .matcher(status.stdout().replaceAll("\\s+", " "));
     assertThat(advice.find()).as(status.stdout()).isTrue();
     lb2.runCtl(advice.group(1).split(" ")).assertSuccess();
