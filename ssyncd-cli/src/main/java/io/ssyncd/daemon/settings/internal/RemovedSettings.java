@@ -38,8 +38,9 @@ final class RemovedSettings {
                   reject(
                       ssyncd.section("haproxy"),
                       key,
-                      "HAProxy's own socket now affects only its own host. Change the socket path"
-                          + " in your scripts to /run/ssyncd/haproxy.sock"));
+                      "HAProxy's own socket now affects only its own host. After the last member's"
+                          + " upgrade, change the socket path in your scripts to"
+                          + " /run/ssyncd/haproxy.sock"));
     }
   }
 
