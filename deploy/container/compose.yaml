@@ -15,7 +15,7 @@ services:
       - ./haproxy:/etc/haproxy:ro,z
       - sockets:/run/haproxy
       # ssyncd-overrides.lua reads the overrides from here, before HAProxy drops its privileges.
-      - data:/var/lib/ssyncd:ro
+      - overrides:/var/lib/ssyncd/haproxy:ro
 
   ssyncd:
     image: localhost/ssyncd
@@ -37,7 +37,9 @@ services:
       - sockets:/run/haproxy:ro
       - ./ssyncd:/etc/ssyncd:ro,Z
       - data:/var/lib/ssyncd
+      - overrides:/var/lib/ssyncd/haproxy
 
 volumes:
   sockets:
   data:
+  overrides:
