@@ -75,6 +75,10 @@ final class ServerRoutines {
       script.putServer("canary", canary + weight);
       script.deploy();
       script.compare();
+      if (script.way == Way.CLUSTER_SOCKET && weight == 1) {
+        // Only a daemon can note that files have ended an override. See "Without a daemon".
+        script.await("all daemons see the new files", Round::awaitWholeCluster);
+      }
     }
   }
 
