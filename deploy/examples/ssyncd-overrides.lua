@@ -7,8 +7,8 @@
 local DIRECTORY = os.getenv("SSYNCD_OVERRIDES") or "/var/lib/ssyncd/haproxy"
 local HEADER = "ssyncd-overrides 1\n"
 
--- About 200,000 overrides, which delay a start by seconds.
-local MAX_FILE_BYTES = 32 << 20
+-- About 200,000 overrides, which delay a start by seconds. Each version of a map has this limit too.
+local MAX_BYTES = 32 << 20
 
 -- Before HAProxy 2.9, each change scans the whole map. This many steps delay a start by half a second.
 local MAX_SCANNED_ENTRIES = 50000000
@@ -21,7 +21,9 @@ local DAEMON_WAIT_MS = 300
 local restored = {}
 local found_file = false
 local finished = false
-local daemon_has_asked = false
+
+-- The record kinds for which a daemon has asked.
+local asked = {}
 
 local function read_file(path)
   local file = io.open(path, "rb")
@@ -55,26 +57,31 @@ local function read_overrides(kind)
     return scopes
   end
   found_file = true
-  if #text > MAX_FILE_BYTES then
-    core.Warning("ssyncd-overrides.lua leaves " .. kind .. " to the daemon, because its file is too large.")
-    return scopes
-  end
+  local bytes = 0
   -- The daemon may be appending the last line. A pattern that needs a line feed would take hours on it.
   for line, ending in text:gmatch("([^\n]+)(\n?)") do
+    local is_version = line:find("^put\t[^\t]*\t%%0[aA]\t")
+    bytes = bytes + (is_version and 0 or #line)
+    if bytes > MAX_BYTES then
+      core.Warning("ssyncd-overrides.lua leaves " .. kind .. " to the daemon, because its file is too large.")
+      return {}
+    end
     local fields = {}
     for field in (line .. "\t"):gmatch("([^\t]*)\t") do
       fields[#fields + 1] = field
     end
     if ending ~= "" and (fields[1] == "put" or fields[1] == "drop") then
       local scope, key = unescape(fields[2]), unescape(fields[3])
+      local too_large = #line > MAX_BYTES
       scopes[scope] = scopes[scope] or {}
       scopes[scope][key] = fields[5] == "IN_FORCE" and {
         fields = fields,
         key = key,
         subject = unescape(fields[9]),
         guard = unescape(fields[10]),
-        base = parse_list(fields[11]),
-        values = parse_list(fields[12]),
+        too_large = too_large,
+        base = too_large and {} or parse_list(fields[11]),
+        values = too_large and {} or parse_list(fields[12]),
       } or nil
     end
   end
@@ -112,6 +119,14 @@ end
 local function address_of(server)
   local address = server:get_addr() or ""
   return address:match("^[%x.:]+:%d+$") or ""
+end
+
+-- A server-state-file restores the port of an overridden address, but not its host.
+local function has_address(server, configured, move)
+  local port = move and (move.values[1] or ""):match(":%d+$")
+  local mixed = port and configured:gsub(":%d+$", port)
+  local address = address_of(server)
+  return address == configured or address == mixed and mixed ~= move.values[1]
 end
 
 local function switch(prefix)
@@ -189,7 +204,7 @@ local function restore_backend(name, overrides)
       setting
       and server
       and (may_touch_all or explicit_id == "" and not overrides[override.subject .. " server"])
-      and address_of(server) == address
+      and has_address(server, address, overrides[override.subject .. " addr"])
       and (not setting.get or setting.get(server) == override.base[1])
     then
       local value = override.values[1]
@@ -235,7 +250,10 @@ end
 local function restore_map(name, overrides)
   local _, any = next(overrides)
   local is_acl = any and any.subject == "acl"
-  local file = any and read_map(name, is_acl)
+  -- The key of a committed version is a line feed.
+  local version = overrides["\n"]
+  overrides["\n"] = nil
+  local file = any and not (version and version.too_large) and read_map(name, is_acl)
   if not file then
     return
   end
@@ -248,9 +266,6 @@ local function restore_map(name, overrides)
     end
   end
 
-  -- The key of a committed version is a line feed.
-  local version = overrides["\n"]
-  overrides["\n"] = nil
   version = version and version.base[1] == file and version or nil
   local base, size = {}, 0
   for key, value in each_entry(version and version.values[1] or file) do
@@ -365,7 +380,7 @@ core.register_task(function()
   finished = true
   if next(backends) then
     core.msleep(DAEMON_WAIT_MS)
-    if not daemon_has_asked then
+    if not next(asked) then
       finished = false
       restore_backends()
       finished = true
@@ -375,11 +390,13 @@ end)
 
 core.register_cli({ "show", "ssyncd", "restored" }, "show ssyncd restored <kind>             : list the overrides"
   .. " that were applied at the start", function(applet, _, _, _, kind)
-  daemon_has_asked = true
+  -- A daemon without files concludes from the header that its predecessor had some.
+  local had_files = found_file or asked[kind]
+  asked[kind] = true
   while not finished do
     core.msleep(1)
   end
-  applet:send(found_file and HEADER or "ssyncd-overrides missing\n")
+  applet:send(had_files and HEADER or "ssyncd-overrides missing\n")
   local lines = restored[kind] or {}
   for first = 1, #lines, 100 do
     applet:send(table.concat(lines, "", first, math.min(first + 99, #lines)))

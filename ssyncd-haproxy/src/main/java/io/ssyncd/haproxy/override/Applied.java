@@ -56,6 +56,11 @@ record Applied(
     return status == Status.IN_FORCE || status == Status.IN_FILE;
   }
 
+  /** Returns whether this entry overrides the same files as those that are loaded now. */
+  boolean isInForceOver(Loaded loaded) {
+    return isInForce() && baseHash == loaded.baseHash() && target.equals(loaded.target());
+  }
+
   /** Returns whether HAProxy may have other values than the base. */
   boolean hasChangedHaproxy() {
     return isInForce() || !written;

@@ -29,9 +29,6 @@ final class ApplyRequests {
   static final int REQUEST_TYPE = 2;
   static final String BEHIND = "it has not caught up with the log";
 
-  /** The last records of a command stand for all of them, because they are applied together. */
-  private static final int MAX_KEYS = 64;
-
   private static final int MAX_WAITING = 256;
 
   /** After this time, the request's sender has repeated it or given up. */
@@ -104,14 +101,11 @@ final class ApplyRequests {
   SortedMap<String, String> askOthers(
       PeerEndpoints peers, long index, Change change, Duration timeout)
       throws InterruptedException {
-    List<OverrideRecord> last =
-        change.records.subList(
-            Math.max(0, change.records.size() - MAX_KEYS), change.records.size());
     FieldWriter fields = new FieldWriter().writeU8(REQUEST_TYPE).writeI64(index);
     fields.writeUtf8(change.scope.name());
     byte[] request =
         fields
-            .writeAll(last, each -> fields.writeLatin1(each.recordKey().key().latin1()))
+            .writeAll(change.records, each -> fields.writeLatin1(each.recordKey().key().latin1()))
             .toByteArray();
     return Broadcast.ask(runtime, peers, request, timeout, /* repeatable= */ true);
   }

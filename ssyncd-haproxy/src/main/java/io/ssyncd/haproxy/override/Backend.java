@@ -81,6 +81,49 @@ final class Backend {
     return pass.ledger.get(scope, ServerSetting.keyOf(server, word));
   }
 
+  /** Returns the definition of a server that no file has. */
+  static Loaded absent(String server) {
+    return Loaded.of(List.of(), server, NO_ADDRESS);
+  }
+
+  /** Takes from a record what HAProxy no longer shows since that record was written. */
+  static Loaded beforeWrite(
+      ServerRow row, ServerSetting setting, Loaded shown, OverrideRecord record) {
+    if (setting.configured(row, /* added= */ false) != null) {
+      return shown;
+    }
+    List<String> base = record.configured();
+    boolean moved = setting == ServerSetting.ADDRESS || setting == ServerSetting.HOST_NAME;
+    return new Loaded(
+        base,
+        base,
+        moved && !record.target().isEmpty() ? record.target() : shown.target(),
+        shown.subject(),
+        setting == ServerSetting.ADDRESS
+            ? shown.guard().replace(row.address(), base.get(0))
+            : shown.guard(),
+        /* hasValue= */ true);
+  }
+
+  /**
+   * Recognises a server whose address is overridden, although a server-state-file has restored the
+   * override's port without its host.
+   */
+  void recogniseRestoredPort(ServerRow row) {
+    String key = ServerSetting.keyOf(row.name(), ServerSetting.ADDRESS.word);
+    Applied move = pass.ledger.getEarlier(scope, key);
+    if (move == null || !move.isInForce() || pass.ledger.get(scope, key) != null) {
+      return;
+    }
+    String from = move.base().get(0);
+    String to = move.values().get(0);
+    String mixed =
+        from.substring(0, from.lastIndexOf(':') + 1) + to.substring(to.lastIndexOf(':') + 1);
+    if (row.address().equals(mixed) && !mixed.equals(from) && !mixed.equals(to)) {
+      pass.ledger.put(move.with(move.status(), /* isWritten= */ false));
+    }
+  }
+
   /** Returns whether the files have a server of this name, and which. */
   Loaded loadDefinition(String server) {
     Applied entry = entry(server, ServerSetting.DEFINITION);
@@ -89,7 +132,7 @@ final class Backend {
     }
     ServerRow row = row(server);
     if (row == null) {
-      return Loaded.of(List.of(), server, NO_ADDRESS);
+      return absent(server);
     }
     Applied moved = firstMove(row);
     return Loaded.of(

@@ -116,8 +116,10 @@ final class CertificateWriter implements Subjects {
         if (current == null) {
           pass.lack(record);
         } else {
+          boolean written = pass.mayHaveWritten(key, record) && current.equals(record.values());
+          List<String> before = written ? record.configured() : current;
           pass.judge(
-              key, record, load(pass, scope, key, current, bundleOf(record)), record.values());
+              key, record, load(pass, scope, key, before, bundleOf(record)), record.values());
         }
       }
       Applied entry = pass.ledger.get(scope, key);

@@ -63,13 +63,22 @@ final class CommandRunner {
   OverrideEndpoint.Outcome execute(CliCall call, Runnable onSlowCommit)
       throws IOException, InterruptedException, RefusedCommandException {
     requireCommitsArePossible(call.command());
-    Change change = worker.run(call, CONNECT_TIMEOUT);
+    long slowNanos = runtime.nanoTime() + OverrideEndpoint.SLOW_COMMIT.toNanos();
+    Change change =
+        worker.run(
+            call,
+            CONNECT_TIMEOUT,
+            () -> {
+              if (slowNanos - runtime.nanoTime() <= 0) {
+                onSlowCommit.run();
+              }
+            });
     if (change.records.isEmpty()) {
       return () -> CliResponse.of(change.response);
     }
     boolean committed;
     try {
-      committed = commit(change, onSlowCommit);
+      committed = commit(change, slowNanos, onSlowCommit);
     } finally {
       worker.thaw(change);
     }
@@ -84,8 +93,8 @@ final class CommandRunner {
           new CliResponse(
               change.response,
               List.of(
-                  "The outcome is unknown, because no leader has confirmed the commit. This HAProxy"
-                      + " now follows the log again. Repeat the command."));
+                  "The outcome is unknown, because no leader has confirmed the commit. Repeat the"
+                      + " command."));
     }
     long index = channel.state().appliedIndex();
     return () -> new CliResponse(change.response, awaitOthers(change, index));
@@ -123,10 +132,10 @@ final class CommandRunner {
   }
 
   /** Returns false if the outcome is unknown. */
-  private boolean commit(Change change, Runnable onSlow) throws InterruptedException {
+  private boolean commit(Change change, long slowNanos, Runnable onSlow)
+      throws InterruptedException {
     List<Proposal> rest =
         Lists.map(change.records, record -> propose(Proposal.Type.COMMAND, record));
-    long slowNanos = runtime.nanoTime() + OverrideEndpoint.SLOW_COMMIT.toNanos();
     long deadline = runtime.nanoTime() + COMMIT_TIMEOUT.toNanos();
     boolean repeats = false;
     while (!rest.isEmpty() && deadline - runtime.nanoTime() > 0) {

@@ -30,6 +30,7 @@ final class Ledger {
 
   private String process = "";
   private boolean hasFile;
+  private boolean lost;
   private boolean mustReplaceFile = true;
   private @Nullable String problem;
 
@@ -79,6 +80,11 @@ final class Ledger {
     return hasFile;
   }
 
+  /** Returns whether the process may have overrides from a data directory that is gone. */
+  boolean wasLost() {
+    return lost;
+  }
+
   boolean isEmpty() {
     return entries.isEmpty() && earlier.isEmpty();
   }
@@ -89,12 +95,14 @@ final class Ledger {
         (scope, its) -> earlier.computeIfAbsent(scope, unused -> new HashMap<>()).putAll(its));
     entries.clear();
     failures.clear();
+    lost = false;
     process = started;
     file.addProcess(started);
   }
 
   /** Accepts the start script's report of what it has applied. */
   void addRestored(String report) throws IOException {
+    lost = !hasFile;
     file.parse(report, new Replay());
   }
 
@@ -102,6 +110,7 @@ final class Ledger {
   void forgetEarlierProcesses() {
     mustReplaceFile |= !earlier.isEmpty();
     earlier.clear();
+    lost = false;
   }
 
   Set<Scope> scopes() {

@@ -40,6 +40,9 @@ final class LoadedMap {
   private @Nullable MapContents version;
   private long versionId;
 
+  /** The highest rank of any entry that was appended to this process's map. */
+  private long lastRank;
+
   /** The change time of the file when it was last compared with the overrides. */
   private Instant compared;
 
@@ -123,6 +126,18 @@ final class LoadedMap {
     if (!commands.acl() && key.indexOf(' ') >= 0) {
       keysWithBlanks.add(key);
     }
+  }
+
+  /** Call when a record has been written. */
+  void noteRanks(OverrideRecord record) {
+    for (Occurrence each : record.occurrences()) {
+      lastRank = each.isAppended() ? Math.max(lastRank, each.rank()) : lastRank;
+    }
+  }
+
+  /** Returns whether a new entry belongs at the end. The order of an ACL has no effect. */
+  boolean canAppend(Occurrence entry) {
+    return commands.acl() || (entry.isAppended() && entry.rank() > lastRank && !entry.replaces());
   }
 
   MapDump dump(Pass pass, String ofVersion) throws IOException, InterruptedException {

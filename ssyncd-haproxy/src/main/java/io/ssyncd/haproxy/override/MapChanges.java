@@ -11,7 +11,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.regex.MatchResult;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -23,8 +22,6 @@ public final class MapChanges {
   private static final Set<String> VERBS =
       Set.of("add", "set", "del", "clear", "prepare", "commit");
   private static final Pattern NEW_VERSION = Pattern.compile("New version created: (\\d+)");
-  private static final Pattern LISTED =
-      Pattern.compile("(?md)^(-?\\d+) \\((.+?)\\) pattern loaded from file '.* curr_ver=(\\d+)");
 
   /** Ranks follow the log, and exceed those of release 1.3.0. */
   private static final long FIRST_RANK = 1L << 50;
@@ -54,24 +51,16 @@ public final class MapChanges {
     if (!name.startsWith("#")) {
       return OverrideKind.MAPS.scopeOf(name.replaceFirst("^(opt|file)@", ""));
     }
-    MatchResult listed =
-        list(socket).stream()
-            .filter(line -> name.equals("#" + line.group(1)))
+    MapListing listed =
+        MapListing.read(socket).stream()
+            .filter(line -> name.equals("#" + line.id()))
             .findFirst()
             .orElseThrow(
                 () ->
                     new RefusedCommandException(
                         "HAProxy lists no file with this number, and only a file's name means the"
                             + " same on all balancers"));
-    return OverrideKind.MAPS.scopeOf(listed.group(2));
-  }
-
-  private static List<MatchResult> list(AdminSocket socket)
-      throws IOException, InterruptedException {
-    return LISTED
-        .matcher(String.join("\n", socket.runAll(List.of("show map", "show acl"))))
-        .results()
-        .toList();
+    return OverrideKind.MAPS.scopeOf(listed.name());
   }
 
   void run(Pass pass, LoadedMap map, Change change)
@@ -102,11 +91,11 @@ public final class MapChanges {
     String version = versionOf(command);
     return !version.isEmpty()
         && (version.equals(prepared.get(map.scope))
-            || list(pass.socket).stream()
+            || MapListing.read(pass.socket).stream()
                 .noneMatch(
                     line ->
-                        line.group(2).equals(map.commands.name())
-                            && version.equals("@" + line.group(3))));
+                        line.name().equals(map.commands.name())
+                            && version.equals("@" + line.version())));
   }
 
   private void commit(Pass pass, LoadedMap map, Change change)
@@ -217,12 +206,12 @@ public final class MapChanges {
         int position = references.size() == held.size() ? references.indexOf(each.getKey()) : -1;
         result.add(
             position < 0
-                ? Occurrence.appended(each.getValue(), rank++)
+                ? Occurrence.replacing(each.getValue(), rank++)
                 : held.get(position).withValue(each.getValue()));
       }
     } else if (!deletes) {
       String value = command.word(4);
-      result.add(held.isEmpty() ? Occurrence.appended(value, rank) : held.get(0).withValue(value));
+      result.add(held.isEmpty() ? Occurrence.replacing(value, rank) : held.get(0).withValue(value));
     }
     adopt(pass, map, change, toRecords(pass, map, change, Map.of(key, result)));
   }
@@ -240,6 +229,7 @@ public final class MapChanges {
   private static void adopt(Pass pass, LoadedMap map, Change change, List<OverrideRecord> records) {
     for (OverrideRecord record : records) {
       change.records.add(record);
+      map.noteRanks(record);
       pass.adopt(
           record.key(),
           record,

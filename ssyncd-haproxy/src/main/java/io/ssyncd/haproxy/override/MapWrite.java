@@ -34,8 +34,13 @@ final class MapWrite {
     this.commands = commands;
   }
 
-  /** Returns the keys that HAProxy has refused. */
-  Set<String> edit(MapDump dump, List<MapEntry> wanted) throws IOException, InterruptedException {
+  /**
+   * Returns the keys that HAProxy has refused.
+   *
+   * @param exact whether all of the dump's entries are real, so that they may be added again
+   */
+  Set<String> edit(MapDump dump, List<MapEntry> wanted, boolean exact)
+      throws IOException, InterruptedException {
     List<MapEntry> current = dump.entries();
     // A null target stands for a deletion.
     Map<Integer, @Nullable MapEntry> targets = new TreeMap<>(Comparator.reverseOrder());
@@ -52,7 +57,9 @@ final class MapWrite {
         targets.put(i, null);
       }
     }
-    if ((long) targets.size() * current.size() > MAX_SCANNED_ENTRIES && replace(wanted, dump)) {
+    if (exact
+        && (long) targets.size() * current.size() > MAX_SCANNED_ENTRIES
+        && replace(wanted, dump)) {
       return Set.of();
     }
     Set<String> refused = add(wanted.subList(kept, wanted.size()));
@@ -109,6 +116,10 @@ final class MapWrite {
    */
   boolean replace(List<MapEntry> entries, @Nullable MapDump expected)
       throws IOException, InterruptedException {
+    if (entries.isEmpty() && expected == null) {
+      // A commit would invalidate the versions that clients have prepared.
+      return socket.call(commands.plain("clear")).isBlank();
+    }
     if (!entries.stream().allMatch(commands::canAdd)) {
       return false;
     }

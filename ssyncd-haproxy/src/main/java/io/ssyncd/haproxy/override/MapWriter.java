@@ -3,6 +3,7 @@ package io.ssyncd.haproxy.override;
 import io.ssyncd.haproxy.admin.AdminSocket;
 import io.ssyncd.haproxy.admin.CliCommand;
 import io.ssyncd.haproxy.admin.RefusedCommandException;
+import io.ssyncd.log.collect.Lists;
 import io.ssyncd.session.OpaqueKey;
 import io.ssyncd.session.Scope;
 import io.ssyncd.session.SessionRecord;
@@ -12,12 +13,12 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -96,8 +97,14 @@ final class MapWriter implements Subjects {
     } else if (map != null) {
       write(pass, map, records.keySet(), believed);
     }
-    records.forEach(
-        (key, record) -> Optional.ofNullable(record).ifPresent(it -> pass.report(key, it)));
+    for (OverrideRecord record : records.values()) {
+      if (record != null) {
+        pass.report(record.key(), record);
+        if (map != null) {
+          map.noteRanks(record);
+        }
+      }
+    }
     Applied outcome = pass.ledger.get(scope, MapVersions.HEAD);
     if (head != null && all && !anyVoid) {
       pass.report(MapVersions.HEAD, head);
@@ -201,8 +208,7 @@ final class MapWriter implements Subjects {
     if (writeBlindly(pass, map, due, believed)) {
       due.forEach(pass.ledger::onWritten);
     } else {
-      Set<String> refused =
-          rewrite(pass, map, due.stream().map(Applied::key).collect(Collectors.toSet()));
+      Set<String> refused = rewrite(pass, map, new LinkedHashSet<>(Lists.map(due, Applied::key)));
       due.forEach(
           each -> pass.ledger.onAttempted(each, refused.contains(each.key()) ? REFUSED : ""));
     }
@@ -231,7 +237,7 @@ final class MapWriter implements Subjects {
           requests.add(commands.delete(key));
         }
       } else if (Occurrence.valuesOf(to.subList(0, to.size() - 1)).equals(from)
-          && (commands.acl() || last.isAppended())) {
+          && map.canAppend(last)) {
         additions.put(new MapEntry(key, last.value()), last.rank());
       } else if (from.size() == 1
           && to.size() == 1
@@ -262,7 +268,19 @@ final class MapWriter implements Subjects {
   /** Gives the keys the entries that they should have, and returns those that HAProxy refuses. */
   static Set<String> rewrite(Pass pass, LoadedMap map, Set<String> keys)
       throws IOException, InterruptedException {
+    long count = MapListing.countEntries(pass.socket, map.commands);
     MapDump dump = map.dump(pass, "");
+    MapWrite write = new MapWrite(pass.socket, map.commands);
+    if (dump.entries().size() > count) {
+      // HAProxy 3 prints line breaks, so a value that a rule has taken from a client can look like
+      // further entries. Moving those would create them, so the keys go to the end.
+      List<MapEntry> wanted = new ArrayList<>(dump.entries());
+      wanted.removeIf(each -> keys.contains(each.key()));
+      for (String key : keys) {
+        map.occurrencesOf(pass, key).forEach(each -> wanted.add(new MapEntry(key, each.value())));
+      }
+      return write.edit(dump, wanted, /* exact= */ false);
+    }
     Map<String, Applied> entries = pass.ledger.entriesOf(map.scope);
     Map<String, List<String>> present = dump.valuesOf(entries.keySet());
     Map<String, List<Occurrence>> placed = new HashMap<>();
@@ -273,8 +291,7 @@ final class MapWriter implements Subjects {
         placed.computeIfAbsent(entry.key(), key -> map.occurrencesOf(pass, key));
       }
     }
-    return new MapWrite(pass.socket, map.commands)
-        .edit(dump, map.basis(pass).merge(dump.entries(), placed));
+    return write.edit(dump, map.basis(pass).merge(dump.entries(), placed), /* exact= */ true);
   }
 
   @Override

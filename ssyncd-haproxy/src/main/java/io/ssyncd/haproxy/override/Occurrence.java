@@ -15,7 +15,7 @@ import java.util.List;
  *     and for an entry that stands where the file has it.
  * @param previous the file's entry before the anchor, which takes over if an edit removes the
  *     anchor
- * @param line the anchor's index in the file, which is the last resort
+ * @param line the anchor's index in the file, which is the last resort, or {@link #REPLACES}
  * @param rank orders the entries that precede the same anchor, or is {@link #IN_FILE}
  */
 record Occurrence(String value, Anchor anchor, Anchor previous, int line, long rank) {
@@ -40,6 +40,9 @@ record Occurrence(String value, Anchor anchor, Anchor previous, int line, long r
 
   /** The rank of an entry that stands where the file has it. */
   static final long IN_FILE = Long.MAX_VALUE;
+
+  /** The line of an appended entry that replaces those which HAProxy's own socket has added. */
+  private static final int REPLACES = -1;
 
   /** Avoids a stream in the usual case, because a reload holds clients while all keys are read. */
   static List<String> valuesOf(List<Occurrence> occurrences) {
@@ -68,6 +71,15 @@ record Occurrence(String value, Anchor anchor, Anchor previous, int line, long r
   /** Returns an occurrence after the end of the file. It never counts as configured. */
   static Occurrence appended(String value, long rank) {
     return new Occurrence(value, Anchor.NONE, Anchor.NONE, 0, rank);
+  }
+
+  /** Like {@link #appended}, for the result of {@code set map} on a key that no file has. */
+  static Occurrence replacing(String value, long rank) {
+    return new Occurrence(value, Anchor.NONE, Anchor.NONE, REPLACES, rank);
+  }
+
+  boolean replaces() {
+    return line == REPLACES;
   }
 
   boolean isAppended() {

@@ -52,8 +52,11 @@ final class OverrideFindings {
       for (Map.Entry<String, String> failure : scope.getValue().entrySet()) {
         Applied entry = Objects.requireNonNull(ledger.get(scope.getKey(), failure.getKey()));
         texts.add(nameOf(entry) + " (" + failure.getValue() + ")");
-        // A server that awaits its deletion is in maintenance.
-        affectsClients |= entry.isInForce() && !entry.values().isEmpty();
+        // Moving the clients away would only cut the connections that a deletion waits for.
+        affectsClients |=
+            entry.isInForce()
+                && !entry.values().isEmpty()
+                && !failure.getValue().startsWith(ServerWriter.NOT_DELETED);
       }
     }
     if (!texts.isEmpty()) {

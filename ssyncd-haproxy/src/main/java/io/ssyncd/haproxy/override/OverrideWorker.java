@@ -277,8 +277,9 @@ final class OverrideWorker {
    * Runs a command in HAProxy. If the change has records, {@link #thaw} must follow.
    *
    * @param timeout limits the attempts to reach a process
+   * @param onRetry called before each further attempt
    */
-  Change run(CliCall call, Duration timeout)
+  Change run(CliCall call, Duration timeout, Runnable onRetry)
       throws IOException, InterruptedException, RefusedCommandException {
     long deadline = runtime.nanoTime() + timeout.toNanos();
     while (true) {
@@ -297,6 +298,7 @@ final class OverrideWorker {
       } finally {
         lock.unlock();
       }
+      onRetry.run();
       runtime.sleep(RECONNECT_DELAY);
     }
   }

@@ -198,7 +198,7 @@ final class OverrideWriter {
 
   /** Runs the comparisons that are due, and returns the time until the next one. */
   Duration compare(Pass pass, Duration atMost) throws IOException, InterruptedException {
-    if (!complete || !channel.isCaughtUp()) {
+    if (!complete || !(channel.isCaughtUp() || channel.hasWholeReplica())) {
       return atMost;
     }
     subjects.onTick(pass);

@@ -99,7 +99,9 @@ final class Pass {
     boolean loadedBefore =
         (!wasLacking && nowMs - process.uptime().toMillis() < record.changedMs())
             || (mayHaveUnlisted && loaded.hasValue() && !record.isRedundantWith(loaded));
-    if (!Verdict.applies(record, loaded, loadedBefore, earlier(key, record), self())) {
+    Applied last = current != null ? current : ledger.getEarlier(record.scope(), key);
+    boolean hadFiles = loadedBefore || (last != null && last.isInForceOver(loaded));
+    if (!Verdict.applies(record, loaded, hadFiles, earlier(key, record), self())) {
       end(key, record, loaded);
     } else if (record.isRedundantWith(loaded) && !loadedBefore) {
       // A new process has these values, unless a local command has changed them since.
@@ -107,6 +109,16 @@ final class Pass {
     } else {
       ledger.put(entryFor(key, record, loaded, values));
     }
+  }
+
+  /**
+   * Returns whether a daemon has written a record before its data directory was lost, provided that
+   * HAProxy has the record's values. They are then no sign of changed files.
+   */
+  boolean mayHaveWritten(String key, OverrideRecord record) {
+    return ledger.wasLost()
+        && ledger.get(record.scope(), key) == null
+        && !record.supersededOn().contains(self());
   }
 
   /** Records a change that the local HAProxy has just accepted. */
@@ -199,6 +211,11 @@ final class Pass {
       objections.remove(record.recordKey());
     }
     return entry.written();
+  }
+
+  /** Notes that a record waits for the write of its parent. */
+  void postpone(OverrideRecord record, Applied parent) {
+    boolean unused = noteOutcome(record, parent);
   }
 
   /** Returns why a record that this pass has reported does not apply, or null. */

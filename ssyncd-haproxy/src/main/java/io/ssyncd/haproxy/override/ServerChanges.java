@@ -171,7 +171,14 @@ public final class ServerChanges {
           "its options exceed " + MapCommands.MAX_ENTRY_BYTES + " bytes");
     }
     Loaded loaded = backend.loadDefinition(server);
-    if (change.runOn(pass.socket).contains(adds ? ADDED : DELETED)) {
+    Applied undone = backend.entry(server, ServerSetting.DEFINITION);
+    // HAProxy cannot restore a file's server whose deletion was not committed, or was reset.
+    boolean repeats =
+        !adds && row == null && undone != null && !undone.isInForce() && !undone.written();
+    if (repeats) {
+      change.response = DELETED + ".\n";
+    }
+    if (repeats || change.runOn(pass.socket).contains(adds ? ADDED : DELETED)) {
       String key = ServerSetting.keyOf(server, ServerSetting.DEFINITION);
       List<Occurrence> result = adds ? List.of(Occurrence.appended(arguments, 0)) : List.of();
       backend.forgetSettings(server);

@@ -26,6 +26,9 @@ import org.jspecify.annotations.Nullable;
 final class ServerWriter implements Subjects {
   static final String NEEDS_RELOAD = "only a reload of HAProxy can restore the configured value";
 
+  /** Starts the failure of a server that is in maintenance until HAProxy can delete it. */
+  static final String NOT_DELETED = "the old server remains in maintenance: ";
+
   /** HAProxy does not report that DNS has filled a slot, so only a poll can follow the address. */
   private static final Duration SLOT_INTERVAL = Duration.ofMillis(500);
 
@@ -99,8 +102,12 @@ final class ServerWriter implements Subjects {
         && !loaded.base().isEmpty()
         && record.configured().isEmpty()
         && !record.occurrences().isEmpty()) {
-      // This balancer's files have the added server already.
-      pass.end(key, record, loaded);
+      if (pass.mayHaveWritten(key, record)) {
+        pass.adopt(key, record, Backend.absent(loaded.subject()), record.values());
+      } else {
+        // This balancer's files have the added server already.
+        pass.end(key, record, loaded);
+      }
     } else {
       pass.judge(key, record, loaded, record.values());
     }
@@ -146,7 +153,7 @@ final class ServerWriter implements Subjects {
       var unused = run(pass, CliCommand.of("set", "server", server, "state", "maint"));
       String response = run(pass, CliCommand.of("del", "server", server));
       if (!response.contains(ServerChanges.DELETED)) {
-        return response;
+        return NOT_DELETED + response;
       }
     }
     if (entry.values().isEmpty()) {
@@ -171,6 +178,7 @@ final class ServerWriter implements Subjects {
     Map<String, OverrideRecord> byLocalKey = new LinkedHashMap<>();
     Set<String> used = new HashSet<>();
     for (ServerRow row : backend.rows) {
+      backend.recogniseRestoredPort(row);
       if (concerned.contains(row.name()) || concerned.contains(row.address())) {
         for (ServerSetting setting : ServerSetting.values()) {
           OverrideRecord record = judgeSetting(pass, backend, row, setting, records);
@@ -222,6 +230,9 @@ final class ServerWriter implements Subjects {
     Applied entry = pass.ledger.get(backend.scope, key);
     if (definition != null && !definition.written() && definition.isInForce()) {
       // The row still shows the server that this definition replaces.
+      if (record != null) {
+        pass.postpone(record, definition);
+      }
       return record;
     }
     if (record == null) {
@@ -234,6 +245,9 @@ final class ServerWriter implements Subjects {
       }
     } else if (!pass.isJudged(key, record) && record.occurrences().size() == 1) {
       Loaded loaded = backend.load(row, setting, isForAddress(record));
+      if (pass.mayHaveWritten(key, record) && loaded.base().equals(record.values())) {
+        loaded = Backend.beforeWrite(row, setting, loaded, record);
+      }
       Applied earlier = pass.ledger.getEarlier(backend.scope, key);
       if (entry == null
           && earlier != null

@@ -11,7 +11,8 @@ final class Verdict {
   private Verdict() {}
 
   /**
-   * @param loadedBefore whether the process had loaded its subject before the command
+   * @param loadedBefore whether this balancer had loaded the same subject before the command, or
+   *     has applied the command to it before
    * @param earlier what this balancer has made of the key before, in this process or the last one
    */
   static boolean applies(
@@ -23,18 +24,12 @@ final class Verdict {
     if (hasEnded(record, earlier, self)) {
       return false;
     }
-    boolean sameAsBefore =
-        earlier != null
-            && earlier.changeId() == record.changeId()
-            && earlier.isInForce()
-            && earlier.baseHash() == loaded.baseHash()
-            && earlier.target().equals(loaded.target());
     boolean sameAsOrigin =
         record.replaces(loaded.baseHash())
             && (record.target().isEmpty()
                 || loaded.target().equals(Loaded.ANY_TARGET)
                 || loaded.target().equals(record.target()));
-    return loadedBefore || sameAsBefore || sameAsOrigin;
+    return loadedBefore || sameAsOrigin;
   }
 
   /** The record lists a balancer that merely lacks the subject too, but that one remembers it. */

@@ -132,6 +132,18 @@ class CertificateOverridesTest extends SocketFixture {
   }
 
   @Test
+  void anAddedCertificateSurvivesTheLossOfADataDirectory() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    add(one);
+    two.stopDaemon();
+    Files.move(two.data, directory.resolve("lost"));
+    two.startDaemon();
+    two.reload();
+    assertThat(served(two, "added.test")).isEqualTo("added");
+  }
+
+  @Test
   void aResetRestoresTheFiles() throws IOException {
     Balancer one = start(sections);
     Balancer two = start(sections);

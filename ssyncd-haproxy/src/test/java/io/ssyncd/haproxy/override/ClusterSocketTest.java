@@ -122,6 +122,18 @@ class ClusterSocketTest extends SocketFixture {
   }
 
   @Test
+  void socatGetsOutputBeforeItExitsIfHaproxyIsDown() throws IOException {
+    one.haproxy.close();
+    try (SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(one.socket))) {
+      channel.write(StandardCharsets.US_ASCII.encode("disable server shop/web1\n"));
+      channel.shutdownOutput();
+      assertThat(
+              new String(Channels.newInputStream(channel).readAllBytes(), StandardCharsets.UTF_8))
+          .containsSubsequence("The commit is slow", "nothing was committed");
+    }
+  }
+
+  @Test
   void theResponseNamesABalancerThatMustRetry() throws IOException {
     two.haproxy.close();
     assertThat(one.send("disable server shop/web1"))

@@ -11,12 +11,15 @@ import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.Channels;
 import java.nio.channels.SocketChannel;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Overrides last through reloads and outages, while changes through HAProxy's own socket or by its
@@ -299,6 +302,126 @@ class LastingOverridesTest extends SocketFixture {
     String commit = "commit map @1 " + map;
     assertThat(two.send(commit)).isNotBlank().isEqualTo(plain.command(commit));
     assertThat(List.of(mapOf(one), mapOf(two))).containsOnly(List.of("z 9"));
+  }
+
+  @Test
+  void aPreparedVersionSurvivesAnotherBalancersClear() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    two.send("prepare map %1$s; add map @1 %1$s y 8".formatted(map));
+    one.run("clear map " + map);
+    two.run("commit map @1 " + map);
+    assertThat(List.of(mapOf(one), mapOf(two))).containsOnly(List.of("y 8"));
+  }
+
+  @Test
+  void aLineBreakFromAClientNeverBecomesAnEntry() throws IOException {
+    Balancer one = start(sections);
+    one.run("del map " + map + " b");
+    assertThat(request(one, "/store?key=client&value=x%0A0x1234%20second%20y")).isEqualTo(200);
+    resetAll();
+    eventually(() -> assertThat(mapOf(one)).contains("b 2"));
+    assertThat(one.haproxy.command("get map " + map + " second")).contains("found=no");
+  }
+
+  @Test
+  void setReplacesTheValueThatAnAgentHasAddedOnEveryBalancer() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    one.run("add map " + map + " c 3");
+    for (Balancer each : balancers) {
+      each.haproxy.command("add map " + map + " agent old");
+    }
+    one.run("set map " + map + " agent new");
+    assertThat(List.of(mapOf(one), mapOf(two)))
+        .containsOnly(List.of("a 1", "b 2", "c 3", "agent new"));
+  }
+
+  @Test
+  void anEntryThatArrivesLateTakesItsPlaceInTheOrder() throws IOException {
+    Balancer one = start(sections);
+    one.run("add map " + map + " late 1");
+    Mutation late = log.get(0);
+    resetAll();
+    eventually(() -> assertThat(mapOf(one)).hasSize(2));
+    one.run("add map " + map + " early 2");
+    commit(late);
+    eventually(() -> assertThat(mapOf(one)).containsExactly("a 1", "b 2", "late 1", "early 2"));
+  }
+
+  @Test
+  void aBalancerWithOldFilesAppliesASecondChangeThatItHasMissed() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    one.run("set weight shop/web1 5");
+    one.configure(sections.replace("127.0.0.11:80", "127.0.0.11:80 weight 5")).reload();
+    eventually(() -> assertThat(log).hasSize(2));
+    two.stopDaemon();
+    assertThat(one.send("set weight shop/web1 7")).contains("lb2 has not applied it yet");
+    two.haproxy.reload();
+    two.startDaemon();
+    assertThat(servers(two.haproxy)).containsEntry("web1", "127.0.0.11:80 ready 7");
+  }
+
+  @Test
+  void overridesSurviveTheLossOfADataDirectory() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    one.send(
+        "add server shop/web3 127.0.0.13:80; enable server shop/web3;"
+            + " set server shop/web1 addr 127.0.0.19 port 81; set weight shop/web1 4;"
+            + " set maxconn server shop/web2 9");
+    two.stopDaemon();
+    Files.move(two.data, directory.resolve("lost"));
+    two.startDaemon();
+    two.reload();
+    assertThat(servers(two.haproxy))
+        .isEqualTo(servers(one.haproxy))
+        .containsEntry("web1", "127.0.0.19:81 ready 4")
+        .containsEntry("web3", "127.0.0.13:80 ready 1");
+    assertThat(two.haproxy.command("show stat shop 4 2")).containsPattern("web2(,\\d+){4},9,");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aStateFileDoesNotSeparateAnOverriddenPortFromItsHost(boolean withScript) throws IOException {
+    loadsStartScript = withScript;
+    Path saved = write("server.state", "1\n");
+    Balancer one =
+        start(
+            sections
+                + "  load-server-state-from-file global\nglobal\n  server-state-file "
+                + saved);
+    one.send("set server shop/web1 addr 127.0.0.19 port 81; set weight shop/web1 4");
+    Files.writeString(saved, one.haproxy.command("show servers state"));
+    one.reload();
+    eventually(
+        () -> assertThat(servers(one.haproxy)).containsEntry("web1", "127.0.0.19:81 ready 4"));
+    resetAll();
+    eventually(
+        () -> assertThat(servers(one.haproxy)).containsEntry("web1", "127.0.0.11:80 ready 1"));
+  }
+
+  @Test
+  void aDeletionWhoseOutcomeWasUnknownCanBeRepeated() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections);
+    one.run("disable server shop/web1");
+    one.commitsArrive = false;
+    assertThat(one.send("del server shop/web1")).contains("outcome is unknown");
+    one.commitsArrive = true;
+    assertThat(one.send("del server shop/web1").strip()).isEqualTo("Server deleted.");
+    assertThat(servers(two.haproxy)).containsOnlyKeys("web2");
+  }
+
+  @Test
+  void aHugeVersionOfOneMapDoesNotKeepTheScriptFromOtherFiles() throws IOException {
+    write("routes.map", ("/" + "k".repeat(4000) + " v\n").repeat(9000));
+    Balancer one = start(sections);
+    one.run("clear map %s; add acl %s /new".formatted(map, acl));
+    one.stopDaemon();
+    one.haproxy.reload();
+    assertThat(request(one, "/new")).isEqualTo(403);
   }
 
   @Test

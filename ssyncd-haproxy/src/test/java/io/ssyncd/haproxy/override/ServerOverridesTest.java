@@ -2,6 +2,7 @@ package io.ssyncd.haproxy.override;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.ssyncd.node.Readiness;
 import io.ssyncd.session.Kind;
 import io.ssyncd.testkit.HaproxyProcess;
 import io.ssyncd.testkit.differential.NameServer;
@@ -399,7 +400,32 @@ class ServerOverridesTest extends SocketFixture {
   }
 
   @Test
-  void aSlotsOverrideFollowsItsAddress() throws IOException {
+  void aReplacementThatWaitsForAConnectionLeavesItsBalancerReady() throws IOException {
+    try (ServerSocket machine = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+      String farm =
+          "backend shop\n balance roundrobin\n server web1 127.0.0.1:" + machine.getLocalPort();
+      Balancer one = start(farm);
+      Balancer two = start(farm);
+      try (SocketChannel client =
+          SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve("lb2/clients.sock")))) {
+        client.write(StandardCharsets.US_ASCII.encode("GET / HTTP/1.0\r\n\r\n"));
+        try (Socket request = machine.accept()) {
+          assertThat(request.isConnected()).isTrue();
+          one.send("disable server shop/web1; del server shop/web1");
+          one.send("add server shop/web1 127.0.0.19:80");
+          assertThat(one.send("enable server shop/web1")).contains("lb2", "connections");
+          eventually(() -> assertThat(two.warnings()).contains("haproxy-overrides-unapplied"));
+          assertThat(two.overrides.get(Kind.HAPROXY_SERVER).readiness(cluster.table()))
+              .contains(Readiness.READY);
+        }
+      }
+      eventually(
+          () -> assertThat(servers(two.haproxy)).containsEntry("web1", "127.0.0.19:80 ready 1"));
+    }
+  }
+
+  @Test
+  void aSlotsOverrideFollowsItsAddressEvenWithoutAQuorum() throws IOException {
     NameServer dns = new NameServer("127.0.0.1");
     resources.push(dns);
     publish(dns, 1, 2);
@@ -414,6 +440,7 @@ class ServerOverridesTest extends SocketFixture {
         .contains("has no address");
     assertThat(servers(one.haproxy).values()).contains("127.0.9.2:80 maint 1");
 
+    one.caughtUp = false;
     publish(dns, 3, 4, 5);
     eventually(
         () ->

@@ -172,6 +172,7 @@ abstract class SocketFixture {
     final Path socket;
     final Map<Kind, OverrideEndpoint> overrides = new ConcurrentHashMap<>();
     volatile boolean hasQuorum = true;
+    volatile boolean caughtUp = true;
     volatile boolean commitsArrive = true;
     volatile ClusterAwareEndpoint tables;
 
@@ -378,7 +379,7 @@ abstract class SocketFixture {
 
     @Override
     public boolean isCaughtUp() {
-      return true;
+      return self.caughtUp;
     }
 
     @Override
