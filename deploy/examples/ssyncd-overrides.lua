@@ -6,6 +6,13 @@
 
 local DIRECTORY = os.getenv("SSYNCD_OVERRIDES") or "/var/lib/ssyncd/haproxy"
 local HEADER = "ssyncd-overrides 1\n"
+local PUT_LINE = "^" .. ("[^\t]*\t"):rep(8) .. ("([^\t]*)\t"):rep(3) .. "([^\n]*)"
+local WRITTEN_FIELD = "^(" .. ("[^\t]*\t"):rep(5) .. ")%l+()"
+
+-- The key of a map's committed version.
+local VERSION = "\n"
+
+local ANY_SECTION = "*"
 
 -- About 200,000 overrides, which delay a start by seconds. Each version of a map has this limit too.
 local MAX_BYTES = 32 << 20
@@ -35,10 +42,12 @@ local function read_file(path)
   return text
 end
 
+local function decode_byte(code)
+  return string.char(tonumber(code, 16))
+end
+
 local function unescape(text)
-  return (text:gsub("%%(%x%x)", function(code)
-    return string.char(tonumber(code, 16))
-  end))
+  return text:find("%", 1, true) and text:gsub("%%(%x%x)", decode_byte) or text
 end
 
 local function parse_list(field)
@@ -49,50 +58,56 @@ local function parse_list(field)
   return items
 end
 
--- Returns the overrides that are in force, by scope and key.
-local function read_overrides(kind)
+-- Returns the lines of the overrides that are in force, by scope and key.
+local function read_lines(kind)
   local text = read_file(DIRECTORY .. "/" .. kind .. ".overrides")
   local scopes = {}
   if not text or text:sub(1, #HEADER) ~= HEADER then
     return scopes
   end
   found_file = true
-  local bytes = 0
-  -- The daemon may be appending the last line. A pattern that needs a line feed would take hours on it.
-  for line, ending in text:gmatch("([^\n]+)(\n?)") do
-    local is_version = line:find("^put\t[^\t]*\t%%0[aA]\t")
-    bytes = bytes + (is_version and 0 or #line)
+  local bytes, start = 0, #HEADER + 1
+  -- The daemon may be appending the last line.
+  local stop = text:find("\n", start, true)
+  while stop do
+    local line = text:sub(start, stop)
+    local verb, scope, key, rest = line:match("^(%l+)\t([^\t]*)\t([^\t\n]*)()")
+    if verb == "put" or verb == "drop" then
+      scope, key = unescape(scope), unescape(key)
+      scopes[scope] = scopes[scope] or {}
+      scopes[scope][key] = line:find("^\t[^\t]*\tIN_FORCE\t", rest) and line or nil
+    end
+    bytes = bytes + (key == VERSION and 0 or #line)
     if bytes > MAX_BYTES then
       core.Warning("ssyncd-overrides.lua leaves " .. kind .. " to the daemon, because its file is too large.")
       return {}
     end
-    local fields = {}
-    for field in (line .. "\t"):gmatch("([^\t]*)\t") do
-      fields[#fields + 1] = field
-    end
-    if ending ~= "" and (fields[1] == "put" or fields[1] == "drop") then
-      local scope, key = unescape(fields[2]), unescape(fields[3])
-      local too_large = #line > MAX_BYTES
-      scopes[scope] = scopes[scope] or {}
-      scopes[scope][key] = fields[5] == "IN_FORCE" and {
-        fields = fields,
-        key = key,
-        subject = unescape(fields[9]),
-        guard = unescape(fields[10]),
-        too_large = too_large,
-        base = too_large and {} or parse_list(fields[11]),
-        values = too_large and {} or parse_list(fields[12]),
-      } or nil
-    end
+    start, stop = stop + 1, text:find("\n", stop + 1, true)
   end
   return scopes
 end
 
+local function parse_overrides(lines)
+  local overrides = {}
+  for key, line in pairs(lines) do
+    local subject, guard, base, values = line:match(PUT_LINE)
+    overrides[key] = {
+      line = line,
+      key = key,
+      subject = unescape(subject),
+      guard = unescape(guard),
+      base = parse_list(base),
+      values = parse_list(values),
+    }
+  end
+  return overrides
+end
+
 -- An override that is not exact is left for the daemon to complete.
 local function report(kind, override, exact)
-  override.fields[6] = tostring(exact)
+  local before, after = override.line:match(WRITTEN_FIELD)
   restored[kind] = restored[kind] or {}
-  table.insert(restored[kind], table.concat(override.fields, "\t") .. "\n")
+  table.insert(restored[kind], before .. tostring(exact) .. override.line:sub(after))
 end
 
 -- No fault here may keep HAProxy from starting.
@@ -176,35 +191,40 @@ local SETTINGS = {
   },
 }
 
--- HAProxy crashes if Lua uses a server of a disabled backend. Before 2.8, the only sign of such a
--- backend is that HAProxy has not numbered its servers.
-local function is_enabled(backend)
-  if backend.get_srv_act then
-    return backend:get_srv_act() + backend:get_srv_bck() > 0
-  end
-  for _, server in pairs(backend.servers) do
-    if server.puid == "0" then
-      return false
+-- HAProxy crashes if Lua uses a server of a disabled backend, and only its configuration shows that.
+-- Returns the names of the sections that may be disabled. ANY_SECTION stands for all.
+local function find_disabled_sections()
+  local disabled, section = {}, ANY_SECTION
+  for path in (os.getenv("HAPROXY_CFGFILES") or "?"):gmatch("[^;]+") do
+    for line in (read_file(path) or "defaults\ndisabled"):gmatch("[^\n]+") do
+      local keyword, argument = line:match("^%s*([^%s#]*)%s*([^%s#]*)")
+      if keyword == "disabled" then
+        disabled[section] = true
+      elseif keyword == "backend" or keyword == "listen" or keyword == "frontend" or keyword == "peers" then
+        section = argument:match("^[%w._:-]+$") or ANY_SECTION
+      elseif keyword == "defaults" then
+        section = ANY_SECTION
+      end
     end
   end
-  return true
+  return disabled
 end
 
-local function restore_backend(name, overrides)
+local function restore_backend(name, lines)
+  local overrides = parse_overrides(lines)
   local backend = core.backends[name]
-  local servers = backend and is_enabled(backend) and backend.servers or {}
+  local servers = backend and backend.servers or {}
   local due, holds, held, lacks_servers = {}, {}, {}, false
   local may_touch_all = not is_before(2, 8)
   for key, override in pairs(overrides) do
     local word = key:match("%S+$")
     local setting, server = SETTINGS[word], servers[override.subject]
-    local address, explicit_id = override.guard:match("^(%S*)(.*)")
     lacks_servers = lacks_servers or word == "server" and #override.values > 0
     if
       setting
       and server
-      and (may_touch_all or explicit_id == "" and not overrides[override.subject .. " server"])
-      and has_address(server, address, overrides[override.subject .. " addr"])
+      and (may_touch_all or not overrides[override.subject .. " server"])
+      and has_address(server, override.guard, overrides[override.subject .. " addr"])
       and (not setting.get or setting.get(server) == override.base[1])
     then
       local value = override.values[1]
@@ -247,16 +267,21 @@ local function each_entry(contents)
   return contents:gmatch("([^\r]*)\r([^\n]*)\n")
 end
 
-local function restore_map(name, overrides)
-  local _, any = next(overrides)
-  local is_acl = any and any.subject == "acl"
-  -- The key of a committed version is a line feed.
-  local version = overrides["\n"]
-  overrides["\n"] = nil
-  local file = any and not (version and version.too_large) and read_map(name, is_acl)
-  if not file then
+local function is_too_slow(changes, size)
+  return changes * size > MAX_SCANNED_ENTRIES and is_before(2, 9)
+end
+
+local function restore_map(name, lines)
+  local count = 0
+  for _ in pairs(lines) do
+    count = count + 1
+  end
+  if count == 0 or is_too_slow(count, count) or #(lines[VERSION] or "") > MAX_BYTES then
     return
   end
+  local overrides = parse_overrides(lines)
+  local is_acl = select(2, next(overrides)).subject == "acl"
+  local file = read_map(name, is_acl)
   local delete = is_acl and core.del_acl or core.del_map
   local function put(key, value)
     if is_acl then
@@ -266,6 +291,8 @@ local function restore_map(name, overrides)
     end
   end
 
+  local version = overrides[VERSION]
+  overrides[VERSION] = nil
   version = version and version.base[1] == file and version or nil
   local base, size = {}, 0
   for key, value in each_entry(version and version.values[1] or file) do
@@ -282,7 +309,7 @@ local function restore_map(name, overrides)
     end
   end
   local replaced = version and size + select(2, file:gsub("\n", "")) or 0
-  if (#due + replaced) * math.max(size + #due, replaced) > MAX_SCANNED_ENTRIES and is_before(2, 9) then
+  if is_too_slow(#due + replaced, math.max(size + #due, replaced)) then
     return
   end
 
@@ -342,8 +369,8 @@ local certificates = {}
 local backends = {}
 
 local function restore_backends()
-  for name, overrides in pairs(backends) do
-    attempt(restore_backend, name, overrides)
+  for name, lines in pairs(backends) do
+    attempt(restore_backend, name, lines)
   end
   backends = {}
 end
@@ -351,17 +378,21 @@ end
 -- This runs before HAProxy enters its chroot and drops its privileges.
 core.register_init(function()
   attempt(function()
-    for name, overrides in pairs(read_overrides("haproxy-cert")) do
-      local override = overrides["ssl cert"]
+    for name, lines in pairs(read_lines("haproxy-cert")) do
+      local override = parse_overrides(lines)["ssl cert"]
       local parts = override and read_certificate(name, override)
       if parts then
         certificates[override] = parts
       end
     end
-    for name, overrides in pairs(read_overrides("haproxy-map")) do
-      attempt(restore_map, name, overrides)
+    for name, lines in pairs(read_lines("haproxy-map")) do
+      attempt(restore_map, name, lines)
     end
-    backends = read_overrides("haproxy-server")
+    local stored = read_lines("haproxy-server")
+    local disabled = next(stored) and find_disabled_sections()
+    for name, lines in pairs(stored) do
+      backends[name] = not (disabled[name] or disabled[ANY_SECTION]) and lines or nil
+    end
     if not is_before(2, 8) then
       restore_backends()
     end

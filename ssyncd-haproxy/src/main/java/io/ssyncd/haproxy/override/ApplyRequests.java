@@ -13,6 +13,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.SortedMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
@@ -21,7 +23,7 @@ import java.util.function.Predicate;
  * Lets the origin of a command wait until the other balancers have applied it. Thread-safe.
  *
  * <pre>
- * request:  2 | log index i64 | scope | keys
+ * request:  2 | log index i64 | change ID i64 | scope | keys
  * response: why the balancer lacks the change, or an empty text
  * </pre>
  */
@@ -30,6 +32,7 @@ final class ApplyRequests {
   static final String BEHIND = "it has not caught up with the log";
 
   private static final int MAX_WAITING = 256;
+  private static final int MAX_REMEMBERED_KEYS = 10_000;
 
   /** After this time, the request's sender has repeated it or given up. */
   private static final long MAX_WAIT_NANOS = Duration.ofSeconds(10).toNanos();
@@ -37,6 +40,7 @@ final class ApplyRequests {
   /** A request that waits for this member's next write. */
   record Request(
       long index,
+      long changeId,
       Scope scope,
       List<OpaqueKey> keys,
       long arrivedNanos,
@@ -49,6 +53,7 @@ final class ApplyRequests {
   private final MemberRuntime runtime;
   private final Kind kind;
   private final List<Request> waiting = new ArrayList<>();
+  private Map<OpaqueKey, Long> accepted = Map.of();
 
   ApplyRequests(MemberRuntime runtime, Kind kind) {
     this.runtime = runtime;
@@ -60,6 +65,7 @@ final class ApplyRequests {
    */
   synchronized CompletableFuture<byte[]> add(FieldReader from) {
     long index = from.readI64();
+    long changeId = from.readI64();
     Scope scope = new Scope(kind, from.readUtf8());
     List<OpaqueKey> keys =
         from.readAll(
@@ -67,13 +73,31 @@ final class ApplyRequests {
                 new OpaqueKey(
                     scope, Bytes.of(from.readLatin1().getBytes(StandardCharsets.ISO_8859_1))));
     Request request =
-        new Request(index, scope, keys, runtime.nanoTime(), new CompletableFuture<>());
-    if (waiting.size() < MAX_WAITING) {
+        new Request(index, changeId, scope, keys, runtime.nanoTime(), new CompletableFuture<>());
+    if (keys.stream().allMatch(key -> isAccepted(key, changeId))) {
+      request.respond("");
+    } else if (waiting.size() < MAX_WAITING) {
       waiting.add(request);
     } else {
       request.respond("too many commands wait for it");
     }
     return request.response();
+  }
+
+  private boolean isAccepted(OpaqueKey key, long changeId) {
+    return Objects.equals(accepted.get(key), changeId);
+  }
+
+  /**
+   * Responds to the requests that a write has satisfied, even if they arrive later. A balancer
+   * usually starts to write a change before its origin asks.
+   *
+   * @param changes the change that HAProxy now has for each key
+   */
+  synchronized void onAccepted(Map<OpaqueKey, Long> changes) {
+    accepted = changes.size() <= MAX_REMEMBERED_KEYS ? changes : Map.of();
+    take(each -> each.keys().stream().allMatch(key -> isAccepted(key, each.changeId())))
+        .forEach(each -> each.respond(""));
   }
 
   synchronized boolean isEmpty() {
@@ -101,7 +125,8 @@ final class ApplyRequests {
   SortedMap<String, String> askOthers(
       PeerEndpoints peers, long index, Change change, Duration timeout)
       throws InterruptedException {
-    FieldWriter fields = new FieldWriter().writeU8(REQUEST_TYPE).writeI64(index);
+    FieldWriter fields =
+        new FieldWriter().writeU8(REQUEST_TYPE).writeI64(index).writeI64(change.id);
     fields.writeUtf8(change.scope.name());
     byte[] request =
         fields

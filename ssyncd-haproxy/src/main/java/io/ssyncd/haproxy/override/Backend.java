@@ -44,16 +44,9 @@ final class Backend {
     return pass.socket.call("show stat #" + row.backendId() + " 2 -1").lines().count() > 1;
   }
 
-  /**
-   * The start script compares the address, and must know whether the files give the server's ID.
-   */
-  private static String guardOf(ServerRow row) {
-    return row.address() + (row.column(ServerRow.Column.FORCED_ID).equals("0") ? "" : " id");
-  }
-
   /** Returns the address that an entry's server had before its overrides. */
   static String addressOf(Applied entry) {
-    return entry.guard().split(" ", 2)[0];
+    return entry.guard();
   }
 
   Backend readAgain() throws IOException, InterruptedException {
@@ -99,9 +92,7 @@ final class Backend {
         base,
         moved && !record.target().isEmpty() ? record.target() : shown.target(),
         shown.subject(),
-        setting == ServerSetting.ADDRESS
-            ? shown.guard().replace(row.address(), base.get(0))
-            : shown.guard(),
+        setting == ServerSetting.ADDRESS ? base.get(0) : shown.guard(),
         /* hasValue= */ true);
   }
 
@@ -138,7 +129,7 @@ final class Backend {
     return Loaded.of(
         List.of(moved != null ? moved.target() : targetOf(row)),
         server,
-        moved != null ? moved.guard() : guardOf(row));
+        moved != null ? moved.guard() : row.address());
   }
 
   /**
@@ -162,7 +153,7 @@ final class Backend {
     }
     Applied moved = firstMove(row);
     return moved == null || slot
-        ? new Loaded(base, base, slot ? SLOT : targetOf(row), row.name(), guardOf(row), false)
+        ? new Loaded(base, base, slot ? SLOT : targetOf(row), row.name(), row.address(), false)
         : new Loaded(base, base, moved.target(), row.name(), moved.guard(), false);
   }
 

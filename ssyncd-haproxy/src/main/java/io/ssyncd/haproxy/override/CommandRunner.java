@@ -76,11 +76,14 @@ final class CommandRunner {
     if (change.records.isEmpty()) {
       return () -> CliResponse.of(change.response);
     }
-    boolean committed;
+    boolean committed = false;
     try {
       committed = commit(change, slowNanos, onSlowCommit);
     } finally {
       worker.thaw(change);
+      if (!committed) {
+        worker.wakeUp();
+      }
     }
     log.info(
         "User {} has sent \"{}\" for {}{}.",
@@ -97,7 +100,14 @@ final class CommandRunner {
                       + " command."));
     }
     long index = channel.state().appliedIndex();
-    return () -> new CliResponse(change.response, awaitOthers(change, index));
+    return () -> {
+      try {
+        return new CliResponse(change.response, awaitOthers(change, index));
+      } finally {
+        // The local HAProxy has the change, so only the reports to the leader remain.
+        worker.wakeUp();
+      }
+    };
   }
 
   private List<String> awaitOthers(Change change, long index) throws InterruptedException {

@@ -31,6 +31,7 @@ final class Ledger {
   private String process = "";
   private boolean hasFile;
   private boolean lost;
+  private boolean hasLinesOfEarlierProcesses;
   private boolean mustReplaceFile = true;
   private @Nullable String problem;
 
@@ -108,7 +109,12 @@ final class Ledger {
 
   /** Call when all overrides have been judged. */
   void forgetEarlierProcesses() {
-    mustReplaceFile |= !earlier.isEmpty();
+    for (Map<String, Applied> its : earlier.values()) {
+      its.values().stream()
+          .filter(each -> get(each.scope(), each.key()) == null)
+          .forEach(file::addDrop);
+    }
+    hasLinesOfEarlierProcesses |= !earlier.isEmpty();
     earlier.clear();
     lost = false;
   }
@@ -183,12 +189,17 @@ final class Ledger {
     mustReplaceFile = true;
   }
 
+  /** Like {@link #requestCompaction}, if that pays. Call only when no client waits. */
+  void compactIfWasteful() {
+    mustReplaceFile |= hasLinesOfEarlierProcesses || file.isWasteful();
+  }
+
   /** A failure only sets {@link #problem}, because HAProxy must get the overrides regardless. */
   void save() {
     try {
       if (!hasFile && isEmpty()) {
         file.discardUnsavedLines();
-      } else if (mustReplaceFile || file.isWasteful()) {
+      } else if (mustReplaceFile || (isEmpty() && file.isLarge())) {
         file.discardUnsavedLines();
         earlier.values().forEach(its -> its.values().forEach(file::addPut));
         file.addProcess(process);
@@ -196,6 +207,7 @@ final class Ledger {
         file.replace();
         hasFile = true;
         mustReplaceFile = false;
+        hasLinesOfEarlierProcesses = false;
         problem = null;
       } else if (file.hasUnsavedLines()) {
         file.append();

@@ -184,10 +184,8 @@ final class LoadedMap {
     if (entry == null || !entry.isInForce()) {
       return basis(pass).occurrencesOf(key);
     }
-    OverrideRecord record = pass.record(scope, key);
-    return record != null && record.changeId() == entry.changeId()
-        ? record.occurrences()
-        : inFile(entry.values());
+    OverrideRecord record = pass.recordOf(entry);
+    return record != null ? record.occurrences() : inFile(entry.values());
   }
 
   /** Returns the file on disk if it has been edited since the last call, and is at rest. */

@@ -177,7 +177,7 @@ final class MapWriter implements Subjects {
   private static void rebuild(Pass pass, LoadedMap map, Applied version)
       throws IOException, InterruptedException {
     List<Applied> entries = List.copyOf(pass.ledger.entriesOf(map.scope).values());
-    Map<String, List<Occurrence>> overrides = new HashMap<>();
+    Map<String, List<Occurrence>> overrides = new LinkedHashMap<>();
     for (Applied entry : entries) {
       if (entry.isInForce() && !entry.key().equals(MapVersions.HEAD)) {
         overrides.put(entry.key(), map.occurrencesOf(pass, entry.key()));
@@ -283,7 +283,7 @@ final class MapWriter implements Subjects {
     }
     Map<String, Applied> entries = pass.ledger.entriesOf(map.scope);
     Map<String, List<String>> present = dump.valuesOf(entries.keySet());
-    Map<String, List<Occurrence>> placed = new HashMap<>();
+    Map<String, List<Occurrence>> placed = new LinkedHashMap<>();
     keys.forEach(key -> placed.put(key, map.occurrencesOf(pass, key)));
     for (Applied entry : entries.values()) {
       // The other overrides keep their order relative to these keys.

@@ -175,7 +175,7 @@ public final class OverrideEndpoint implements ProposingEndpoint, SessionSource,
         (OpaqueRecord) proposal,
         held,
         state,
-        Objects.requireNonNull(channel).balancers(),
+        Objects.requireNonNull(channel)::balancers,
         runtime.currentTimeMillis());
   }
 

@@ -54,6 +54,11 @@ record OverrideRecord(
    */
   record Sent(long id, String user, long parent) {}
 
+  private record Hashed(List<String> values, long hash) {}
+
+  /** One verdict hashes the same values several times, while a new process holds its clients. */
+  private static volatile @Nullable Hashed lastHashed;
+
   /** The length of a SHA-256 hash in hexadecimal. */
   private static final int HASH_DIGITS = 64;
 
@@ -200,8 +205,13 @@ record OverrideRecord(
   }
 
   static long hash(List<String> values) {
-    FieldWriter bytes = new FieldWriter();
-    return hash(bytes.writeAll(values, bytes::writeLatin1));
+    Hashed known = lastHashed;
+    if (known == null || !known.values().equals(values)) {
+      FieldWriter bytes = new FieldWriter();
+      known = new Hashed(List.copyOf(values), hash(bytes.writeAll(values, bytes::writeLatin1)));
+      lastHashed = known;
+    }
+    return known.hash();
   }
 
   private static long hash(FieldWriter bytes) {

@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
@@ -186,6 +187,7 @@ final class OverrideWorker {
               pass -> {
                 writer.ledger.save();
                 ready.forEach(each -> each.respond(findObjection(pass, each)));
+                requests.onAccepted(Map.copyOf(pass.accepted));
                 return tick ? writer.compare(pass, TICK) : TICK;
               });
       // No tick follows the end of the last override.
@@ -303,6 +305,7 @@ final class OverrideWorker {
     }
   }
 
+  /** Call {@link #wakeUp} afterwards. */
   void thaw(Change change) {
     lock.lock();
     try {
@@ -310,6 +313,5 @@ final class OverrideWorker {
     } finally {
       lock.unlock();
     }
-    wakeUp();
   }
 }

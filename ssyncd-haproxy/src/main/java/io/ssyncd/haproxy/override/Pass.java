@@ -32,12 +32,18 @@ final class Pass {
   /** Whether the process may have overrides that no ledger lists, as after an upgrade. */
   final boolean mayHaveUnlisted;
 
+  /** The reported changes that this balancer has no objection to, by their keys. */
+  final Map<OpaqueKey, Long> accepted = new HashMap<>();
+
   private final ProposalChannel channel;
   private final ProposalSender sender;
   private final Set<String> balancers;
 
   /** Why this balancer lacks the values of the records that were reported. */
   private final Map<OpaqueKey, String> objections = new HashMap<>();
+
+  /** The last result of {@link #records}, so that a large map is decoded only once. */
+  private Map<String, OverrideRecord> lastRead = Map.of();
 
   Pass(
       AdminSocket socket,
@@ -77,7 +83,19 @@ final class Pass {
         .sorted(Comparator.comparingLong(SessionRecord::usedMs))
         .flatMap(record -> Stream.ofNullable(OverrideRecord.of(record)))
         .forEach(record -> found.put(record.key(), record));
+    lastRead = found;
     return found;
+  }
+
+  /** Returns the record from which an entry was made, or null if it is gone. */
+  @Nullable OverrideRecord recordOf(Applied entry) {
+    OverrideRecord record = lastRead.get(entry.key());
+    if (record == null
+        || record.changeId() != entry.changeId()
+        || !record.scope().equals(entry.scope())) {
+      record = record(entry.scope(), entry.key());
+    }
+    return record != null && record.changeId() == entry.changeId() ? record : null;
   }
 
   /** Returns whether the process needs no further verdict on this change. */
@@ -199,16 +217,21 @@ final class Pass {
   /** Keeps the outcome for {@link #objection}, and returns whether it is final. */
   boolean noteOutcome(OverrideRecord record, Applied entry) {
     String failure = ledger.failures().getOrDefault(entry.scope(), Map.of()).get(entry.key());
+    OpaqueKey key = record.recordKey();
+    accepted.remove(key);
     if (failure != null) {
-      objections.put(record.recordKey(), failure);
+      objections.put(key, failure);
     } else if (entry.status() == Applied.Status.LACKING && !record.occurrences().isEmpty()) {
-      objections.put(record.recordKey(), "its HAProxy has no such server or file");
+      objections.put(key, "its HAProxy has no such server or file");
     } else if (!entry.isInForce()
         && entry.status() != Applied.Status.LACKING
         && entry.baseHash() != OverrideRecord.hash(record.values())) {
-      objections.put(record.recordKey(), "its HAProxy has loaded other files");
+      objections.put(key, "its HAProxy has loaded other files");
     } else {
-      objections.remove(record.recordKey());
+      objections.remove(key);
+      if (entry.written() && !isFirst) {
+        accepted.put(key, record.changeId());
+      }
     }
     return entry.written();
   }

@@ -8,6 +8,7 @@ import io.ssyncd.table.TableView;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,12 +28,13 @@ final class ProposalArbiter {
       OpaqueRecord encoded,
       @Nullable SessionRecord held,
       TableView state,
-      Set<String> balancers,
+      Supplier<Set<String>> balancers,
       long nowMs) {
     try {
       Proposal proposal = Proposal.of(encoded);
       return switch (proposal.type()) {
-        case APPLIES, SUPERSEDED -> decideReport(proposal, OverrideRecord.of(held), balancers);
+        case APPLIES, SUPERSEDED ->
+            decideReport(proposal, OverrideRecord.of(held), balancers.get());
         case COMMAND -> decideCommand(proposal.override(), OverrideRecord.of(held));
         case VOID ->
             isSameChange(OverrideRecord.of(held), proposal.override())

@@ -29,7 +29,6 @@ record ServerRow(List<String> columns, int adminState, int checkState, int agent
     CONFIGURED_WEIGHT(8),
     CHECK_STATE(13),
     AGENT_STATE(14),
-    FORCED_ID(16),
     HOST_NAME(17),
     PORT(18),
     SRV_RECORD(19),

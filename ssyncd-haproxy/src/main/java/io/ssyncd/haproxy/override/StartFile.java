@@ -1,5 +1,7 @@
 package io.ssyncd.haproxy.override;
 
+import com.google.common.escape.Escaper;
+import com.google.common.escape.Escapers;
 import io.ssyncd.log.file.AtomicFile;
 import io.ssyncd.log.file.OwnFiles;
 import io.ssyncd.session.Bytes;
@@ -39,7 +41,14 @@ final class StartFile {
 
   private static final int PUT_FIELDS = 12;
   private static final int MAX_SPARE_BYTES = 64 << 10;
-  private static final Pattern SPECIAL = Pattern.compile("[%,\t\r\n]");
+  private static final Escaper ESCAPER =
+      Escapers.builder()
+          .addEscape('%', "%25")
+          .addEscape(',', "%2c")
+          .addEscape('\t', "%09")
+          .addEscape('\r', "%0d")
+          .addEscape('\n', "%0a")
+          .build();
   private static final Pattern ESCAPE = Pattern.compile("%(\\p{XDigit}{2})");
 
   /** Receives the lines of a file. */
@@ -171,6 +180,10 @@ final class StartFile {
     return bytes > 2 * compactBytes + MAX_SPARE_BYTES;
   }
 
+  boolean isLarge() {
+    return bytes > MAX_SPARE_BYTES;
+  }
+
   /** Forgets the added lines, before the caller adds all entries for {@link #replace}. */
   void discardUnsavedLines() {
     unsaved.setLength(0);
@@ -216,9 +229,7 @@ final class StartFile {
   }
 
   static String escape(String text) {
-    return SPECIAL
-        .matcher(text)
-        .replaceAll(found -> "%" + HexFormat.of().toHexDigits((byte) found.group().charAt(0)));
+    return ESCAPER.escape(text);
   }
 
   static String unescape(String text) {

@@ -57,7 +57,7 @@ class LedgerTest {
   }
 
   @Test
-  void theEntriesOfAReplacedProcessLastUntilAllAreJudged() {
+  void theEntriesOfAReplacedProcessLastUntilAllAreJudged() throws IOException {
     Ledger ledger = open();
     ledger.put(entry("a", "1"));
     ledger.turnTo("second");
@@ -65,6 +65,11 @@ class LedgerTest {
     assertThat(open().getEarlier(MAP, "a")).isNotNull();
     assertThat(open().get(MAP, "a")).isNull();
     ledger.forgetEarlierProcesses();
+    ledger.save();
+    assertThat(Files.readString(directory.resolve("haproxy-map.overrides")))
+        .endsWith("\ta\n")
+        .contains("drop");
+    ledger.compactIfWasteful();
     ledger.save();
     assertThat(open().isEmpty()).isTrue();
   }
@@ -74,6 +79,7 @@ class LedgerTest {
     Ledger ledger = open();
     for (int i = 0; i < 1000; i++) {
       ledger.put(entry("a", "v".repeat(1000) + i));
+      ledger.compactIfWasteful();
       ledger.save();
     }
     assertThat(Files.size(directory.resolve("haproxy-map.overrides"))).isLessThan(80_000);

@@ -45,7 +45,7 @@ class ProposalArbiterTest {
         new Proposal(type, "two", proposed).toRecord(),
         held == null ? null : held.toRecord(),
         state,
-        BALANCERS,
+        () -> BALANCERS,
         /* nowMs= */ 5000);
   }
 

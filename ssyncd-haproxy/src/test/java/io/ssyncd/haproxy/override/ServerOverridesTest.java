@@ -68,6 +68,15 @@ class ServerOverridesTest extends SocketFixture {
     return facts.stream().sorted().toList();
   }
 
+  private static void assertEqual(List<Balancer> all, HaproxyProcess plain, String seedAndHistory)
+      throws IOException {
+    for (Balancer each : all) {
+      assertThat(describe(each.haproxy))
+          .as("%s, seed %s", each.name, seedAndHistory)
+          .isEqualTo(describe(plain));
+    }
+  }
+
   @Test
   void randomCommandsEqualThoseToAPlainHaproxyAndSurviveAnything() throws IOException {
     long seed = Long.getLong("ssyncd.seed", System.nanoTime());
@@ -121,12 +130,11 @@ class ServerOverridesTest extends SocketFixture {
               .isEqualTo(plain.command(command));
         }
       }
-      List<String> expected = describe(plain);
-      for (Balancer each : all) {
-        assertThat(describe(each.haproxy))
-            .as("%s, seed %d: %s", each.name, seed, history)
-            .isEqualTo(expected);
+      if (history.get(step).contains(" addr ")) {
+        // HAProxy 3 changes an address only after its response.
+        eventually(() -> assertEqual(all, plain, seed + ": " + history));
       }
+      assertEqual(all, plain, seed + ": " + history);
     }
     assertThat(describe(start(farm).haproxy))
         .as("a new host, seed %d", seed)
