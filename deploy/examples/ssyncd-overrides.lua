@@ -26,11 +26,10 @@ local DAEMON_WAIT_MS = 300
 
 -- The lines that were applied, by record kind.
 local restored = {}
-local found_file = false
 local finished = false
 
--- The record kinds for which a daemon has asked.
-local asked = {}
+-- The record kinds that had a file, and those for which a daemon has asked.
+local found, asked = {}, {}
 
 local function read_file(path)
   local file = io.open(path, "rb")
@@ -65,7 +64,7 @@ local function read_lines(kind)
   if not text or text:sub(1, #HEADER) ~= HEADER then
     return scopes
   end
-  found_file = true
+  found[kind] = true
   local bytes, start = 0, #HEADER + 1
   -- The daemon may be appending the last line.
   local stop = text:find("\n", start, true)
@@ -422,7 +421,7 @@ end)
 core.register_cli({ "show", "ssyncd", "restored" }, "show ssyncd restored <kind>             : list the overrides"
   .. " that were applied at the start", function(applet, _, _, _, kind)
   -- A daemon without files concludes from the header that its predecessor had some.
-  local had_files = found_file or asked[kind]
+  local had_files = found[kind] or asked[kind]
   asked[kind] = true
   while not finished do
     core.msleep(1)

@@ -23,13 +23,16 @@ import java.util.function.Predicate;
  * Lets the origin of a command wait until the other balancers have applied it. Thread-safe.
  *
  * <pre>
- * request:  2 | log index i64 | change ID i64 | scope | keys
+ * request:  2 | log index i64 | change ID i64 | scope | keys, or none for the whole scope
  * response: why the balancer lacks the change, or an empty text
  * </pre>
  */
 final class ApplyRequests {
   static final int REQUEST_TYPE = 2;
   static final String BEHIND = "it has not caught up with the log";
+
+  /** Fits into one request between members. */
+  private static final int MAX_KEY_BYTES = 200 << 10;
 
   private static final int MAX_WAITING = 256;
   private static final int MAX_REMEMBERED_KEYS = 10_000;
@@ -74,7 +77,7 @@ final class ApplyRequests {
                     scope, Bytes.of(from.readLatin1().getBytes(StandardCharsets.ISO_8859_1))));
     Request request =
         new Request(index, changeId, scope, keys, runtime.nanoTime(), new CompletableFuture<>());
-    if (keys.stream().allMatch(key -> isAccepted(key, changeId))) {
+    if (isAccepted(request)) {
       request.respond("");
     } else if (waiting.size() < MAX_WAITING) {
       waiting.add(request);
@@ -84,8 +87,10 @@ final class ApplyRequests {
     return request.response();
   }
 
-  private boolean isAccepted(OpaqueKey key, long changeId) {
-    return Objects.equals(accepted.get(key), changeId);
+  private boolean isAccepted(Request request) {
+    return !request.keys().isEmpty()
+        && request.keys().stream()
+            .allMatch(key -> Objects.equals(accepted.get(key), request.changeId()));
   }
 
   /**
@@ -96,8 +101,7 @@ final class ApplyRequests {
    */
   synchronized void onAccepted(Map<OpaqueKey, Long> changes) {
     accepted = changes.size() <= MAX_REMEMBERED_KEYS ? changes : Map.of();
-    take(each -> each.keys().stream().allMatch(key -> isAccepted(key, each.changeId())))
-        .forEach(each -> each.respond(""));
+    take(this::isAccepted).forEach(each -> each.respond(""));
   }
 
   synchronized boolean isEmpty() {
@@ -128,10 +132,15 @@ final class ApplyRequests {
     FieldWriter fields =
         new FieldWriter().writeU8(REQUEST_TYPE).writeI64(index).writeI64(change.id);
     fields.writeUtf8(change.scope.name());
+    List<String> keys =
+        change.records.stream()
+            .filter(each -> !MapVersions.isPart(each.key()))
+            .map(each -> each.recordKey().key().latin1())
+            .toList();
+    boolean fits =
+        keys.stream().mapToLong(key -> Integer.BYTES + key.length()).sum() <= MAX_KEY_BYTES;
     byte[] request =
-        fields
-            .writeAll(change.records, each -> fields.writeLatin1(each.recordKey().key().latin1()))
-            .toByteArray();
+        fields.writeAll(fits ? keys : List.<String>of(), fields::writeLatin1).toByteArray();
     return Broadcast.ask(runtime, peers, request, timeout, /* repeatable= */ true);
   }
 }

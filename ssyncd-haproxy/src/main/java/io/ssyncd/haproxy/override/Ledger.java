@@ -67,7 +67,9 @@ final class Ledger {
 
     @Override
     public void onDrop(Scope scope, String key) {
-      Optional.ofNullable(get(scope, key)).ifPresent(Ledger.this::remove);
+      Optional.ofNullable(get(scope, key))
+          .or(() -> Optional.ofNullable(getEarlier(scope, key)))
+          .ifPresent(Ledger.this::remove);
     }
   }
 

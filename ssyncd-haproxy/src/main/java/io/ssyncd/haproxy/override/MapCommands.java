@@ -7,6 +7,8 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.function.Function;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Builds the admin socket's commands for one map or ACL. All text from files and from other members
@@ -17,6 +19,8 @@ import java.util.function.Function;
 record MapCommands(String name, boolean acl) {
   /** Even if every byte is quoted, a command then fits into HAProxy's default buffer. */
   static final int MAX_ENTRY_BYTES = 7000;
+
+  private static final Pattern NETWORK = Pattern.compile("([\\p{XDigit}.:]+)/\\d+");
 
   /** Returns whether a command can carry the entry. An empty value needs a payload line. */
   static boolean isWritable(MapEntry entry) {
@@ -107,6 +111,24 @@ record MapCommands(String name, boolean acl) {
 
   private static boolean hasBlank(String key) {
     return key.indexOf(' ') >= 0 || key.indexOf('\t') >= 0;
+  }
+
+  /**
+   * Returns the command that matches an entry's own key. A network stands for its first address.
+   */
+  String lookUp(MapEntry entry) {
+    Matcher network = NETWORK.matcher(entry.key());
+    return plain("get")
+        + " "
+        + AdminSocket.quote(network.matches() ? network.group(1) : entry.key());
+  }
+
+  /** Returns whether the response to {@link #lookUp} shows the entry. */
+  boolean isFound(MapEntry entry, String response) {
+    return response.contains(
+        acl
+            ? "pattern=\"" + entry.key() + "\""
+            : "key=\"" + entry.key() + "\", value=\"" + entry.value() + "\"");
   }
 
   String set(String keyOrReference, String value) {

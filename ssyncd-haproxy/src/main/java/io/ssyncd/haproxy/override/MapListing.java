@@ -9,34 +9,15 @@ import java.util.regex.Pattern;
  * A file as {@code show map} or {@code show acl} lists it without arguments.
  *
  * @param version the number of the current version
- * @param entries includes those of prepared versions
  */
-record MapListing(String id, String name, String version, long entries) {
+record MapListing(String id, String name, String version) {
   private static final Pattern LINE =
-      Pattern.compile(
-          "(?md)^(-?\\d+) \\((.+?)\\) pattern loaded from file '.* curr_ver=(\\d+)"
-              + "(?:.* entry_cnt=(\\d{1,18}))?");
+      Pattern.compile("(?md)^(-?\\d+) \\((.+?)\\) pattern loaded from file '.* curr_ver=(\\d+)");
 
   static List<MapListing> read(AdminSocket socket) throws IOException, InterruptedException {
     return LINE.matcher(String.join("\n", socket.runAll(List.of("show map", "show acl"))))
         .results()
-        .map(
-            line ->
-                new MapListing(
-                    line.group(1),
-                    line.group(2),
-                    line.group(3),
-                    line.group(4) == null ? Long.MAX_VALUE : Long.parseLong(line.group(4))))
+        .map(line -> new MapListing(line.group(1), line.group(2), line.group(3)))
         .toList();
-  }
-
-  /** Returns an upper bound. */
-  static long countEntries(AdminSocket socket, MapCommands commands)
-      throws IOException, InterruptedException {
-    return read(socket).stream()
-        .filter(each -> each.name.equals(commands.name()))
-        .mapToLong(MapListing::entries)
-        .findFirst()
-        .orElse(Long.MAX_VALUE);
   }
 }

@@ -1,6 +1,7 @@
 package io.ssyncd.haproxy.override;
 
 import io.ssyncd.haproxy.admin.AdminSocket;
+import io.ssyncd.log.collect.Lists;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -11,6 +12,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -35,11 +37,12 @@ final class MapWrite {
   }
 
   /**
-   * Returns the keys that HAProxy has refused.
+   * Returns the keys that HAProxy has refused, or null without any change if the edit would have to
+   * move an entry that is not {@link #areReal real}.
    *
-   * @param exact whether all of the dump's entries are real, so that they may be added again
+   * @param known selects the entries that a file or an override has
    */
-  Set<String> edit(MapDump dump, List<MapEntry> wanted, boolean exact)
+  @Nullable Set<String> edit(MapDump dump, List<MapEntry> wanted, Predicate<MapEntry> known)
       throws IOException, InterruptedException {
     List<MapEntry> current = dump.entries();
     // A null target stands for a deletion.
@@ -57,10 +60,13 @@ final class MapWrite {
         targets.put(i, null);
       }
     }
-    if (exact
-        && (long) targets.size() * current.size() > MAX_SCANNED_ENTRIES
+    if ((long) targets.size() * current.size() > MAX_SCANNED_ENTRIES
+        && areReal(wanted, known)
         && replace(wanted, dump)) {
       return Set.of();
+    }
+    if (!areReal(wanted.subList(kept, wanted.size()), known)) {
+      return null;
     }
     Set<String> refused = add(wanted.subList(kept, wanted.size()));
     List<String> keys = new ArrayList<>();
@@ -80,6 +86,20 @@ final class MapWrite {
         });
     collectRefused(keys, edits, refused);
     return refused;
+  }
+
+  /**
+   * HAProxy prints line breaks, so a value that a rule has taken from a client can look like
+   * further entries in a dump. Adding those again would create them.
+   */
+  private boolean areReal(List<MapEntry> entries, Predicate<MapEntry> known)
+      throws IOException, InterruptedException {
+    List<MapEntry> unknown = entries.stream().filter(known.negate()).toList();
+    if (!unknown.stream().allMatch(commands::canAdd)) {
+      return false;
+    }
+    Iterator<String> responses = socket.runAll(Lists.map(unknown, commands::lookUp)).iterator();
+    return unknown.stream().allMatch(entry -> commands.isFound(entry, responses.next()));
   }
 
   private Set<String> add(List<MapEntry> entries) throws IOException, InterruptedException {

@@ -19,6 +19,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -268,19 +269,7 @@ final class MapWriter implements Subjects {
   /** Gives the keys the entries that they should have, and returns those that HAProxy refuses. */
   static Set<String> rewrite(Pass pass, LoadedMap map, Set<String> keys)
       throws IOException, InterruptedException {
-    long count = MapListing.countEntries(pass.socket, map.commands);
     MapDump dump = map.dump(pass, "");
-    MapWrite write = new MapWrite(pass.socket, map.commands);
-    if (dump.entries().size() > count) {
-      // HAProxy 3 prints line breaks, so a value that a rule has taken from a client can look like
-      // further entries. Moving those would create them, so the keys go to the end.
-      List<MapEntry> wanted = new ArrayList<>(dump.entries());
-      wanted.removeIf(each -> keys.contains(each.key()));
-      for (String key : keys) {
-        map.occurrencesOf(pass, key).forEach(each -> wanted.add(new MapEntry(key, each.value())));
-      }
-      return write.edit(dump, wanted, /* exact= */ false);
-    }
     Map<String, Applied> entries = pass.ledger.entriesOf(map.scope);
     Map<String, List<String>> present = dump.valuesOf(entries.keySet());
     Map<String, List<Occurrence>> placed = new LinkedHashMap<>();
@@ -291,7 +280,21 @@ final class MapWriter implements Subjects {
         placed.computeIfAbsent(entry.key(), key -> map.occurrencesOf(pass, key));
       }
     }
-    return write.edit(dump, map.basis(pass).merge(dump.entries(), placed), /* exact= */ true);
+    MapContents basis = map.basis(pass);
+    Predicate<MapEntry> known =
+        each -> placed.containsKey(each.key()) || basis.valuesOf(each.key()).contains(each.value());
+    MapWrite write = new MapWrite(pass.socket, map.commands);
+    Set<String> refused = write.edit(dump, basis.merge(dump.entries(), placed), known);
+    if (refused != null) {
+      return refused;
+    }
+    // The keys go to the end, so that no other entry moves.
+    List<MapEntry> wanted = new ArrayList<>(dump.entries());
+    wanted.removeIf(each -> keys.contains(each.key()));
+    for (String key : keys) {
+      map.occurrencesOf(pass, key).forEach(each -> wanted.add(new MapEntry(key, each.value())));
+    }
+    return Objects.requireNonNullElse(write.edit(dump, wanted, known), keys);
   }
 
   @Override

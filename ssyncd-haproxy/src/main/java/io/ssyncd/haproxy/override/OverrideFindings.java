@@ -56,7 +56,7 @@ final class OverrideFindings {
         affectsClients |=
             entry.isInForce()
                 && !entry.values().isEmpty()
-                && !failure.getValue().startsWith(ServerWriter.NOT_DELETED);
+                && !failure.getValue().contains(ServerWriter.IN_USE);
       }
     }
     if (!texts.isEmpty()) {

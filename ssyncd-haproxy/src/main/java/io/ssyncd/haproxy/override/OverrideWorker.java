@@ -156,6 +156,9 @@ final class OverrideWorker {
     List<ApplyRequests.Request> ready =
         requests.take(each -> each.index() <= applied && !writer.isFrozen(each.scope()));
     ready.forEach(each -> each.keys().forEach(outdated::add));
+    ready.stream()
+        .filter(each -> each.keys().isEmpty())
+        .forEach(each -> outdated.add(each.scope()));
     if (tick) {
       writer.retryFailures();
     }
@@ -212,8 +215,9 @@ final class OverrideWorker {
   }
 
   private static String findObjection(Pass pass, ApplyRequests.Request request) {
-    return request.keys().stream()
-        .flatMap(key -> Stream.ofNullable(pass.objection(key)))
+    return (request.keys().isEmpty()
+            ? pass.ledger.failures().getOrDefault(request.scope(), Map.of()).values().stream()
+            : request.keys().stream().flatMap(key -> Stream.ofNullable(pass.objection(key))))
         .findFirst()
         .orElse("");
   }

@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
 final class ServerWriter implements Subjects {
   static final String NEEDS_RELOAD = "only a reload of HAProxy can restore the configured value";
 
-  /** Starts the failure of a server that is in maintenance until HAProxy can delete it. */
-  static final String NOT_DELETED = "the old server remains in maintenance: ";
+  /** Part of HAProxy's refusal to delete a server that it can delete later. */
+  static final String IN_USE = "still has connections";
 
   /** HAProxy does not report that DNS has filled a slot, so only a poll can follow the address. */
   private static final Duration SLOT_INTERVAL = Duration.ofMillis(500);
@@ -153,7 +153,7 @@ final class ServerWriter implements Subjects {
       var unused = run(pass, CliCommand.of("set", "server", server, "state", "maint"));
       String response = run(pass, CliCommand.of("del", "server", server));
       if (!response.contains(ServerChanges.DELETED)) {
-        return NOT_DELETED + response;
+        return response;
       }
     }
     if (entry.values().isEmpty()) {

@@ -325,6 +325,46 @@ class LastingOverridesTest extends SocketFixture {
   }
 
   @Test
+  void aRestoredLinePrecedesAnAgentsEntriesEvenAfterARejectedAddition() throws IOException {
+    write("routes.map", "10.0.0.1 a\n10.0.0.2 b\n");
+    Balancer one = start(sections.replace("path,map(", "src,map_ip("));
+    assertThat(one.send("add map " + map + " invalid x")).isNotBlank();
+    one.run("del map " + map + " 10.0.0.1");
+    one.haproxy.command("add map " + map + " 10.1.0.0/16 agent");
+    resetAll();
+    eventually(
+        () ->
+            assertThat(mapOf(one))
+                .containsExactly("10.0.0.1 a", "10.0.0.2 b", "10.1.0.0/16 agent"));
+  }
+
+  @Test
+  void aResetSparesAServerThatABalancerHadInItsFiles() throws IOException {
+    Balancer one = start(sections);
+    Balancer two = start(sections + "  server web3 127.0.0.13:80\n");
+    one.run("add acl " + acl + " /new");
+    two.reload();
+    one.send("add server shop/web3 127.0.0.13:80");
+    resetAll();
+    balancers.forEach(Balancer::awaitHold);
+    assertThat(servers(one.haproxy)).doesNotContainKey("web3");
+    assertThat(servers(two.haproxy)).containsEntry("web3", "127.0.0.13:80 ready 1");
+  }
+
+  @Test
+  void aResponseCoversMoreKeysThanOneRequestHolds() throws IOException {
+    String large = sections + "global\n  tune.bufsize 1048576\n";
+    Balancer one = start(large);
+    Balancer two = start(large);
+    StringBuilder command = new StringBuilder("add map " + map + " <<\n");
+    for (int i = 0; i < 1500; i++) {
+      command.append("k".repeat(200)).append(i).append(" v\n");
+    }
+    one.run(command.toString());
+    assertThat(mapOf(two)).hasSize(1502).isEqualTo(mapOf(one));
+  }
+
+  @Test
   void setReplacesTheValueThatAnAgentHasAddedOnEveryBalancer() throws IOException {
     Balancer one = start(sections);
     Balancer two = start(sections);

@@ -66,11 +66,6 @@ class LedgerTest {
     assertThat(open().get(MAP, "a")).isNull();
     ledger.forgetEarlierProcesses();
     ledger.save();
-    assertThat(Files.readString(directory.resolve("haproxy-map.overrides")))
-        .endsWith("\ta\n")
-        .contains("drop");
-    ledger.compactIfWasteful();
-    ledger.save();
     assertThat(open().isEmpty()).isTrue();
   }
 
