@@ -248,6 +248,10 @@ final class ServerRoutines {
     startFarm();
     script.sendToEach(state("named", script.pick("maint", "drain")));
     script.compare();
+    if (script.way == Way.CLUSTER_SOCKET) {
+      // A balancer that has missed the command would use the new machine, which no plain one does.
+      script.await("all balancers have the command", Round::awaitWholeCluster);
+    }
     script.publishInDns(script.newMachine());
     script.compare();
     script.sendToEach(state("named", "ready"));
