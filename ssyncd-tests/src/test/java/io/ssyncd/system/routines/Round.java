@@ -317,12 +317,16 @@ final class Round {
     }
   }
 
-  /** Returns once all daemons have applied the log. A response names each one that has not. */
+  /**
+   * Returns once all daemons have applied the log. A response names each one that has not. After a
+   * partition, each side needs its own probe to find the other one reachable.
+   */
   private void awaitBarrier() {
-    Balancer connected = sites.replicated.get((victim + 1) % ALL.size());
-    for (String command : BARRIER) {
-      polling("all balancers to apply a command")
-          .until(() -> connected.sendToCluster(command), String::isEmpty);
+    for (int lb : List.of((victim + 1) % ALL.size(), victim)) {
+      for (String command : BARRIER) {
+        polling("all balancers to apply a command")
+            .until(() -> sites.replicated.get(lb).sendToCluster(command), String::isEmpty);
+      }
     }
   }
 
