@@ -7,6 +7,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.ssyncd.testkit.DaemonCluster;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.SocketException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -325,6 +326,8 @@ final class Round {
     for (int lb : List.of((victim + 1) % ALL.size(), victim)) {
       for (String command : BARRIER) {
         polling("all balancers to apply a command")
+            // A starting daemon opens its cluster socket last.
+            .ignoreExceptionsInstanceOf(SocketException.class)
             .until(() -> sites.replicated.get(lb).sendToCluster(command), String::isEmpty);
       }
     }
