@@ -39,6 +39,9 @@ final class OverrideWorker {
   /** The interval while another balancer waits for an entry that this one has not applied. */
   private static final Duration LOG_POLL = Duration.ofMillis(1);
 
+  /** Lets the hold of a new process end before the first comparison takes the lock. */
+  private static final Duration PAUSE_FOR_HOLD = Duration.ofMillis(500);
+
   /** A reload is no fault unless it lasts this long. */
   private static final Duration GRACE = Duration.ofSeconds(3);
 
@@ -191,7 +194,7 @@ final class OverrideWorker {
                 writer.ledger.save();
                 ready.forEach(each -> each.respond(findObjection(pass, each)));
                 requests.onAccepted(Map.copyOf(pass.accepted));
-                return tick ? writer.compare(pass, TICK) : TICK;
+                return !tick ? TICK : pass.isFirst ? PAUSE_FOR_HOLD : writer.compare(pass, TICK);
               });
       // No tick follows the end of the last override.
       if (tick || !status.complete() || !status.connected() || !writer.isInUse()) {

@@ -26,9 +26,6 @@ final class OverrideWriter {
   /** Deleting an old version of a large map keeps HAProxy silent for a while. */
   private static final Duration SOCKET_TIMEOUT = Duration.ofSeconds(10);
 
-  /** Lets the hold of a new process end before the first comparison takes the lock. */
-  private static final Duration PAUSE_FOR_HOLD = Duration.ofMillis(500);
-
   private static final String RESTORED = "show ssyncd restored ";
   private static final String NO_FILE = "ssyncd-overrides missing";
   private static final int MAX_RESTORED_BYTES = 512 << 20;
@@ -203,9 +200,6 @@ final class OverrideWriter {
   Duration compare(Pass pass, Duration atMost) throws IOException, InterruptedException {
     if (!complete || !(channel.isCaughtUp() || channel.hasWholeReplica())) {
       return atMost;
-    }
-    if (pass.isFirst) {
-      return PAUSE_FOR_HOLD;
     }
     ledger.compactIfWasteful();
     subjects.onTick(pass);
