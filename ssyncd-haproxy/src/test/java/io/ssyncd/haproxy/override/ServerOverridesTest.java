@@ -21,6 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.regex.Pattern;
+import org.awaitility.core.ThrowingRunnable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -387,49 +388,50 @@ class ServerOverridesTest extends SocketFixture {
     assertThat(servers(two.haproxy)).isEqualTo(servers(one.haproxy));
   }
 
-  @Test
-  void aDeletionIsRetriedWhileTheServerHasConnections() throws IOException {
+  /** Starts lb1 and lb2, and runs the steps while lb2 has a connection to web1. */
+  private void whileWeb1IsInUse(ThrowingRunnable steps) throws Throwable {
     try (ServerSocket machine = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       String farm =
           "backend shop\n balance roundrobin\n server web1 127.0.0.1:" + machine.getLocalPort();
-      Balancer one = start(farm);
-      Balancer two = start(farm);
+      start(farm);
+      start(farm);
       try (SocketChannel client =
           SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve("lb2/clients.sock")))) {
         client.write(StandardCharsets.US_ASCII.encode("GET / HTTP/1.0\r\n\r\n"));
         try (Socket request = machine.accept()) {
           assertThat(request.isConnected()).isTrue();
-          assertThat(one.send("disable server shop/web1; del server shop/web1"))
-              .contains("Server deleted", "lb2", "connections");
+          steps.run();
         }
       }
-      eventually(() -> assertThat(servers(two.haproxy)).isEmpty());
     }
   }
 
   @Test
-  void aReplacementThatWaitsForAConnectionLeavesItsBalancerReady() throws IOException {
-    try (ServerSocket machine = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
-      String farm =
-          "backend shop\n balance roundrobin\n server web1 127.0.0.1:" + machine.getLocalPort();
-      Balancer one = start(farm);
-      Balancer two = start(farm);
-      try (SocketChannel client =
-          SocketChannel.open(UnixDomainSocketAddress.of(directory.resolve("lb2/clients.sock")))) {
-        client.write(StandardCharsets.US_ASCII.encode("GET / HTTP/1.0\r\n\r\n"));
-        try (Socket request = machine.accept()) {
-          assertThat(request.isConnected()).isTrue();
+  void aDeletionIsRetriedWhileTheServerHasConnections() throws Throwable {
+    whileWeb1IsInUse(
+        () ->
+            assertThat(balancers.get(0).send("disable server shop/web1; del server shop/web1"))
+                .contains("Server deleted", "lb2", "connections"));
+    eventually(() -> assertThat(servers(balancers.get(1).haproxy)).isEmpty());
+  }
+
+  @Test
+  void aReplacementThatWaitsForAConnectionLeavesItsBalancerReady() throws Throwable {
+    whileWeb1IsInUse(
+        () -> {
+          Balancer one = balancers.get(0);
+          Balancer two = balancers.get(1);
           one.send("disable server shop/web1; del server shop/web1");
           one.send("add server shop/web1 127.0.0.19:80");
           assertThat(one.send("enable server shop/web1")).contains("lb2", "connections");
           eventually(() -> assertThat(two.warnings()).contains("haproxy-overrides-unapplied"));
           assertThat(two.overrides.get(Kind.HAPROXY_SERVER).readiness(cluster.table()))
               .contains(Readiness.READY);
-        }
-      }
-      eventually(
-          () -> assertThat(servers(two.haproxy)).containsEntry("web1", "127.0.0.19:80 ready 1"));
-    }
+        });
+    eventually(
+        () ->
+            assertThat(servers(balancers.get(1).haproxy))
+                .containsEntry("web1", "127.0.0.19:80 ready 1"));
   }
 
   @Test
